@@ -152,7 +152,9 @@ class ValueNormalizer {
   }
 
   #readMapping(node: MapNode, nodeSchema: SchemaNode): YamlNode {
-    const { properties, 'x-kind': kind = '' } = nodeSchema;
+    const { properties, additionalProperties, 'x-kind': kind = '' } = nodeSchema;
+    if (kind === 'accounts' && typeof additionalProperties === 'object')
+      return mapEntryValues(node, value => this.visit(value, additionalProperties));
     if (properties === undefined)
       return mapEntryValues(node, (value, name) =>
         this.#recordReading(value, this.#readLine(value, name, kind)),

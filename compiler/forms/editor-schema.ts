@@ -45,10 +45,14 @@ export const editorSchema = (keys: KeysSchema): Json => ({
 function withForms(node: SchemaNode): Json {
   if (node.$ref !== undefined) return { ...node };
 
-  const { properties, items, 'x-edit': _edit, 'x-kind': _kind, ...rest } = node;
+  const { properties, items, 'x-edit': _edit, 'x-kind': kind, ...rest } = node;
   const inner = {
     ...(properties === undefined ? {} : { properties: eachWithForms(properties) }),
     ...(items === undefined ? {} : { items: withForms(items) }),
+    ...(kind === 'accounts' &&
+      typeof node.additionalProperties === 'object' && {
+        additionalProperties: withForms(node.additionalProperties),
+      }),
   };
   if (allowsEmptyMapping(node))
     return { ...rest, ...inner, ...emptyOrPastedSchema(node), ...knownSettings(node) };

@@ -23,10 +23,8 @@ interface VariablePlace {
   readonly example: string;
 }
 
-type SchemaWithOpenKeys = SchemaNode & { readonly additionalProperties?: SchemaNode | boolean };
-
 function variablePlaces(node: YamlNode, reference: SchemaNode): VariablePlace[] {
-  const schema: SchemaWithOpenKeys = resolveSchemaRef(reference);
+  const schema: SchemaNode = resolveSchemaRef(reference);
   const { 'x-kind': kind, examples = [], items, additionalProperties: ofOtherKeys } = schema;
   if (kind === 'variable') return [{ node, example: String(examples.at(-1) ?? 'MY_PASSWORD') }];
   if (node.kind === 'list')
