@@ -228,10 +228,14 @@ describeInLab('a cluster with every default, seen from outside', () => {
     const [machine, caller, address] = [lab.host(0), lab.host(3), '198.51.100.1'];
     await must(machine, `ip address add ${address}/24 dev eth0`);
     await must(caller, 'ip address add 198.51.100.4/24 dev eth0');
+    // The stand-in's nodes listen only on their own address, so the scan goes there.
+    await must(caller, `ip route add ${machine.address} dev eth0 src 198.51.100.4`);
 
     const open = [];
     for (const port of (await listeningPorts(machine)).sort((a, b) => a - b)) {
-      const { code } = await caller.run(`timeout 5 bash -c 'exec 3<>/dev/tcp/${address}/${port}'`);
+      const { code } = await caller.run(
+        `timeout 5 bash -c 'exec 3<>/dev/tcp/${machine.address}/${port}'`,
+      );
       if (code === 0) open.push(port);
     }
     const answer = await must(
