@@ -281,7 +281,7 @@ describeInLab('a cluster with every default, seen from outside', () => {
   });
 
   it('opens every port to a host in `trusted`', async () => {
-    declare(3, { trusted: [lab.subnet, outsider] });
+    declare(3, { trusted: [lab.subnet, outsider, '198.51.100.4'] });
     expect(await deployWithoutRestart()).toEqual(filterTitles(...lab.hosts.slice(0, 3)));
     for (const port of OF_NODES)
       expect(await takesConnection(lab.host(1).address, port)).toBe(true);

@@ -159,7 +159,16 @@ function story(): void {
 
   it('a BE asks the reader of its metrics for a login only once be_conf says so', async () => {
     const { address } = cluster.host(1);
-    await succeeds(['restart', '--hosts', address, '--service', 'starrocks-be', '--yes']);
+    await succeeds([
+      'restart',
+      '--hosts',
+      address,
+      '--service',
+      'starrocks-be',
+      '--reason',
+      'a test',
+      '--yes',
+    ]);
     expect(await statusOfMetrics(1)).toBe(200);
 
     await declare({ be_conf: { enable_http_auth: 'true' } });
