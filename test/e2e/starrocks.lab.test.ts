@@ -17,7 +17,8 @@ async function answersOf(importImages: (lab: Lab) => Promise<void>): Promise<Exc
   const cluster = new LabCluster(lab, { version });
   try {
     await importImages(lab);
-    cluster.declare();
+    // The record is from BEs without a login. The story `closed` asks BEs that have one.
+    cluster.declare({ defaults: { be_conf: { enable_http_auth: 'false' } } });
     await cluster.deploy();
     return await askContract(cluster, lab.freeAddress);
   } finally {
