@@ -21,7 +21,7 @@ export interface GrantTarget {
   readonly user?: UserName;
 }
 
-/** One privilege on one object, whoever has it. */
+/** One privilege on one object, without the user or role that holds it. */
 export interface Right {
   readonly privilege: string;
   readonly on: GrantTarget;

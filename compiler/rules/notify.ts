@@ -3,7 +3,7 @@ import { childNode } from '../source/node.ts';
 import { isEnvVariableName } from './secret-detection.ts';
 import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 
-/** Whoever has the address of a webhook can post there. So it is a secret, and the schema's message would repeat it. */
+/** A webhook's address is a secret, because anyone can post with it. The schema's message would repeat that address. */
 export function checkNotify({ root }: UnvalidatedCluster): ClusterYamlFinding[] {
   const node = childNode(root, 'notify');
   if (node === undefined) return [];

@@ -36,7 +36,7 @@ const endOfRows = (status: number): Buffer => Buffer.from([0xfe, 0, 0, status, 0
 /** Clients that are connected, with the time of the last answer, in ms. One that has asked nothing yet is new. */
 type Clients = Map<Socket, 'new' | 'busy' | number>;
 
-/** What drivers ask first. During a graceful exit, every other statement ends the session (SqlUtils.isPreQuerySQL). */
+/** Drivers send these statements first. During a graceful exit, every other statement ends the session (SqlUtils.isPreQuerySQL). */
 const BEFORE_QUERIES = /^\s*(SET (?!PASSWORD\b|@\s*\w)|SELECT (@@|CONNECTION_ID\())/i;
 
 /** StarRocksFE.waitForDraining: unused connections end after so many ms. */

@@ -1,6 +1,6 @@
 import { escapeControlCharacters } from '../../base/safe-text/visible.ts';
 
-/** What a run tells the team. The service "plain JSON" gets these fields as they are, so they are a public format. */
+/** A run sends this message to the team. The service "plain JSON" gets these fields as they are, so they are a public format. */
 export interface TeamMessage {
   readonly cluster: string;
   /** Such as `deploy`. */
@@ -9,7 +9,7 @@ export interface TeamMessage {
   readonly actor: string;
   /** The `outcome` of the run's report. */
   readonly outcome: string;
-  /** What the run was about, or what `drift` has found. */
+  /** The subject of the run, or the findings of `drift`. */
   readonly details: readonly string[];
   readonly verdict: string;
   readonly commit: string | null;

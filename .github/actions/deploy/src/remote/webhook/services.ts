@@ -1,4 +1,4 @@
-/** What each service takes at its webhook, and how it says that it has the message. */
+/** Each service takes its own form of request at its webhook, and confirms a message in its own way. */
 import { createHmac } from 'node:crypto';
 import { type TeamMessage, teamMessageText } from './message-text.ts';
 

@@ -1,4 +1,4 @@
-/* What a deploy user needs for `accounts` (AuthorizerStmtVisitor.java). */
+/* A deploy user needs these privileges to apply `accounts` (AuthorizerStmtVisitor.java). */
 
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 

@@ -12,7 +12,7 @@ export interface LoadTarget {
   readonly table?: string;
 }
 
-/** What waits at the proxies: new Stream Loads into these tables, all new Stream Loads, or all that needs the leader. */
+/** The proxies delay new Stream Loads into these tables, all new Stream Loads, or all writes that need the leader. */
 export type DelayedWrites = readonly LoadTarget[] | 'loads' | 'writes';
 
 /** A delay ends by itself after this time, so that a run that dies does not keep the clients waiting. */
