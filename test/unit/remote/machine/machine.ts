@@ -126,6 +126,8 @@ export class Machine {
     });
     // The machine has nftables without a table of ours, whatever this computer has.
     this.fakeCommand('nft', 'exit 1');
+    // Nor has it the connections of the tests that run beside this one.
+    this.fakeCommand('ss', 'exit 0');
     writeFileSync(this.#strayed, '');
     chmodSync(this.#strayed, 0o666);
     const hidden = commands === 'usual' ? [withoutOthers] : [];
