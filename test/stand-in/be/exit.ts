@@ -38,15 +38,20 @@ export class Exit {
     return this.#hasBegun;
   }
 
+  #answersHeartbeat(): Promise<boolean> {
+    return Promise.race([
+      new Promise<boolean>(resolve => (this.#told = () => resolve(true))),
+      sleep(HEARTBEAT_LIMIT_MS).then(() => false),
+    ]);
+  }
+
   /** Closes the ports, at once or when the leader knows, and ends the process some seconds later. */
   async run(be: BackendProcess, servers: readonly Server[], log: Log): Promise<void> {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
-    if (be.live.get('graceful_exit_wait_for_frontend_heartbeat') === 'true')
-      await Promise.race([
-        new Promise<void>(told => (this.#told = told)),
-        sleep(HEARTBEAT_LIMIT_MS),
-      ]);
+    const waitsForLeader = be.live.get('graceful_exit_wait_for_frontend_heartbeat') === 'true';
+    // A real leader has noted the answer by the time that the ports close. Here, only its next heartbeat proves that.
+    if (waitsForLeader && (await this.#answersHeartbeat())) await this.#answersHeartbeat();
     for (const server of servers) server.close();
     for (const [at, step] of STEPS.entries()) {
       // StarRocks logs this step as an error.
