@@ -27,6 +27,8 @@ const ALLOWED_REQUESTS = {
   },
   load_state: { methods: ['GET'], path: `/api/${NAME}/get_load_state` },
   cancel_load: { methods: ['POST'], path: `${TABLE}/_cancel` },
+  // A BE answers this one, if it checks the password: see follow-loads.lua.
+  rejected_rows: { methods: ['GET'], path: '/api/_load_error_log' },
   // The Flink connector asks for the nodes of a merge commit.
   load_nodes: { methods: ['GET'], path: `${TABLE}/_stream_load_meta` },
   // The connectors of Flink and Spark ask these before they read from the BEs.

@@ -112,6 +112,9 @@ function listeners(ownAddress: string, virtualIp: string | null, port: number): 
   ];
 }
 
+const NO_REJECTED_ROWS =
+  'This proxy forwards an ErrorURL only to a running BE that asks for a login. Keep its address as the header Host, as curl does with --connect-to, or query information_schema.load_tracking_logs.';
+
 /**
  * Returns the text of haproxy.cfg. HAProxy forwards MySQL connections as plain TCP, so a client's TLS ends at the FE.
  * @param ownAddress the machine that gets this file
@@ -134,6 +137,12 @@ function haproxyConfig(
       host => isHostNameRatherThanIp(host.address) && (host.fe !== null || host.be.length > 0),
     )
     .map(({ address: name }) => `  server ${name} ${hostPort(name, health)}\n`);
+  const bePorts = hosts.flatMap(({ address: machine, be }) =>
+    be.map(
+      ({ ports: { be_http_port } }) =>
+        `  server ${machine}:${be_http_port} ${hostPort(machine, be_http_port)}\n`,
+    ),
+  );
 
   const binds = (listenPort: number): string =>
     listeners(ownAddress, address, listenPort)
@@ -187,6 +196,8 @@ frontend http_clients
   acl has_body req.hdr(transfer-encoding) -m found
   http-request lua.delay_load if load || transaction || load_state
   http-request lua.follow_load if { method PUT } load || { method PUT POST } transaction !has_body || { method GET } load_state !has_body
+  http-request lua.follow_error_url if rejected_rows
+  http-request deny content-type text/plain string "${NO_REJECTED_ROWS}\\n" if rejected_rows !{ var(txn.load_address) -m found }
   use_backend loads if { var(txn.load_address) -m found }
   default_backend http
 ${address === null ? '' : healthFrontend(proxy)}
@@ -220,6 +231,9 @@ backend loads
 # No client comes here: follow-loads.lua reads the addresses of these names.
 backend names
 ${names.join('')}
+# No client comes here: follow-loads.lua forwards an ErrorURL only to these ports.
+backend be_ports
+${bePorts.join('')}
 # No client comes here: see leaders.lua.
 backend leaders
   # While a follower is silent, healthy FEs need up to a minute for this answer.

@@ -60,19 +60,37 @@ local function ask(socket, request)
   return { status = tonumber(status), headers = headers, body = body }
 end
 
+-- Returns the address of a machine's name; nil for an address.
+local function address_of(host)
+  local named = core.backends.names.servers[host:lower()]
+  return named and named:get_addr():match('^(.+):%d+$')
+end
+
 -- Returns `address:port` of a redirect; nil for every other answer.
 local function target_of(answer)
   local location = answer.status == 307 and answer.headers.location
   local host, port = (location and location[1] or ''):match('^http://([^/]+):(%d+)/')
-  if not host then return nil end
-  local named = core.backends.names.servers[host:lower()]
-  return (named and named:get_addr():match('^(.+):%d+$') or host) .. ':' .. port
+  return host and (address_of(host) or host) .. ':' .. port
 end
 
 local function is_fe(place)
   for _, server in pairs(core.backends.http.servers) do
     if server:get_addr() == place then return true end
   end
+end
+
+local function is_be(place)
+  for name, server in pairs(core.backends.be_ports.servers) do
+    local host, port = name:match('^(.+):(%d+)$')
+    local address = address_of(host)
+    if place == (address and address .. ':' .. port or server:get_addr()) then return true end
+  end
+end
+
+local function send_to(txn, place)
+  local address, port = place:match('^%[?(.-)%]?:(%d+)$')
+  txn:set_var('txn.load_address', address)
+  txn:set_var('txn.load_port', port)
 end
 
 core.register_action('follow_load', { 'http-req' }, function(txn)
@@ -87,12 +105,21 @@ core.register_action('follow_load', { 'http-req' }, function(txn)
     -- The client gets a redirect that this machine cannot follow, because the client may have a way there.
     if not socket then break end
     if not is_fe(target) then
-      local address, port = target:match('^%[?(.-)%]?:(%d+)$')
-      txn:set_var('txn.load_address', address)
-      txn:set_var('txn.load_port', port)
+      send_to(txn, target)
       return socket:close()
     end
   end
   if socket then socket:close() end
   txn:done(txn:reply(answer))
+end)
+
+-- The ErrorURL of a load names the BE that has its rejected rows. Without `enable_http_auth`, a BE would show them to anybody,
+-- and SQL reads them instead. With it, SQL cannot, because StarRocks sends no login to itself.
+core.register_action('follow_error_url', { 'http-req' }, function(txn)
+  local host, port = (txn.sf:req_hdr('host') or ''):match('^(.+):(%d+)$')
+  local place = host and (address_of(host) or host) .. ':' .. port
+  local socket = place and is_be(place) and connect(place)
+  if not socket then return end
+  local stranger = 'GET /api/_load_error_log HTTP/1.1\r\nhost: ' .. place .. '\r\nconnection: close\r\n\r\n'
+  if ask(socket, stranger).status == 401 then send_to(txn, place) end
 end)

@@ -295,6 +295,39 @@ describe.skipIf(!canRun)('HAProxy, for Stream Loads,', () => {
     expect((await send({}, '1')).status).toBe(502);
   });
 
+  it('forwards an ErrorURL only to a BE of the cluster, and only if that asks for a login', async () => {
+    const arrived: string[] = [];
+    const startBeWithRows = async (address: string, { hasLogin = true, port = 8040 } = {}) => {
+      const answer = (_: string, { headers }: IncomingMessage): HttpAnswer => {
+        arrived.push(`${address}:${port}`);
+        const isRefused = hasLogin && headers.authorization === undefined;
+        return isRefused ? { status: 401 } : { body: `rows of ${address}` };
+      };
+      nodes.push(await fakeBeHttp(answer, { host: address, port }));
+    };
+    await Promise.all([startBeWithRows(at(1)), startBeWithRows(at(2)), startBeWithRows(at(11))]);
+    await startBeWithRows(at(1), { port: 8041 });
+    await startBeWithRows(at(3), { hasLogin: false });
+    await startFeThat(at(1), () => ({ body: 'of the FE' }));
+    await startServingProxy([at(1), 'db-2', at(3), at(4)], `${at(2)} db-2\n`);
+    const read = (host: string, auth: string | null = 'app:secret') =>
+      send({ method: 'GET', path: '/api/_load_error_log?file=a', headers: { host }, auth });
+
+    expect((await read(`${at(1)}:8040`)).body).toBe(`rows of ${at(1)}`);
+    expect((await read(`${at(1)}:8040`, null)).status).toBe(401);
+    for (const host of [at(2), 'DB-2'])
+      expect((await read(`${host}:8040`)).body).toBe(`rows of ${at(2)}`);
+
+    arrived.length = 0;
+    const others = [at(3), at(4), at(11)].map(address => `${address}:8040`);
+    for (const host of [...others, `${at(1)}:8041`, `${PROXY}:8080`, 'proxy'])
+      expect(await read(host)).toMatchObject({
+        status: 403,
+        body: expect.stringContaining('load_tracking_logs'),
+      });
+    expect(arrived).toEqual([`${at(3)}:8040`]);
+  });
+
   it('follows no redirect of other requests, and never shares an FE connection between clients', async () => {
     await startBe(at(11));
     const ports = new Set<number | undefined>();
