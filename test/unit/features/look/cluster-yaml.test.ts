@@ -321,6 +321,18 @@ test('import takes a setting that this program does not know only if the conf fi
   expect(body(clusterYaml)).not.toContain('enable_http_auth');
 });
 
+test('import keeps the login that a BE asks for, although new clusters have it by default', () => {
+  const seen = cluster(3, {}, 1);
+  const machines = everywhere(
+    seen,
+    node('fe'),
+    node('be', { confText: 'enable_http_auth = true\n' }),
+  );
+  const { clusterYaml } = importRunningCluster(seen, machines, null);
+  expect(body(clusterYaml)).toContain(' enable_http_auth: true\n');
+  expect(errors(clusterYaml)).toEqual([]);
+});
+
 test("import keeps a setting's older name from the conf file, and notes settings that exist only in memory", () => {
   const seen = cluster(3, {}, 1);
   const running = { tablet_sched_disable_balance: 'true', qe_slow_log_ms: '777' };

@@ -1,3 +1,4 @@
+import { HTTP_LOGIN_KEY } from '#compiler/contract/http-login.ts';
 import { auditFilesPerDay, renderBeConf, renderFeConf } from '#compiler/emit/conf.ts';
 import { replacedDefaultsNote, stockLogRetention } from '#compiler/import/stock-values.ts';
 import {
@@ -48,9 +49,12 @@ export function importConf(
   const { kind, isDefault = () => false } = node;
   const settings = { ...stockLogRetention(kind, context.release), ...node.settings };
   const compiled = new Map(compiledConf(kind, context.release));
+  // Without its own line, a BE would lose the login as soon as a deploy sees somebody who reads its metrics.
+  const isAsCompiled = (name: string, value: string): boolean =>
+    compiled.get(name) === value && name !== HTTP_LOGIN_KEY;
   const changedSettings = (): [string, string][] =>
     Object.entries(settings).filter(([name, value]) =>
-      compiled.has(name) ? compiled.get(name) !== value : !isDefault(name, value),
+      compiled.has(name) ? !isAsCompiled(name, value) : !isDefault(name, value),
     );
 
   // The compiler chooses this line by the user's other lines.
