@@ -1,6 +1,7 @@
-/** Says who loses a port when the packet filters change. The review and the plan of a deploy both show it. */
+/** Says who loses a port when the packet filters change, or when the BEs begin to ask for a login. */
 
 import { abbreviateList } from '#compiler/base/message-text.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { coversRange } from '#compiler/contract/network.ts';
 import { ADMISSION_KEYS } from '#compiler/firewall/admissions.ts';
 import { type FilterRules, portsOpenedBy } from '#compiler/firewall/filter-rules.ts';
@@ -115,4 +116,25 @@ function describeCutConnections(view: ClusterView, changes: readonly FilterChang
   return callers.length === 0
     ? []
     : [`The packet filters cut off callers that are connected now: ${callersText(callers)}.`];
+}
+
+/** Warns if running BEs get the login of their HTTP port, as by an update, an upgrade or a line in `be_conf`. */
+export function httpLoginWarning(base: ClusterJson | null, head: ClusterJson): string[] {
+  const hostsBefore = new Map(base?.hosts.map(host => [host.address, host]));
+  const newLogins = head.hosts.flatMap(({ address, be }) =>
+    be.flatMap(({ name, http_login }) => {
+      const before = hostsBefore.get(address)?.be.find(service => service.name === name);
+      const isNew = before !== undefined && before.http_login !== http_login;
+      // A BE with the default may still be waiting for a reader.
+      return isNew && before.http_login !== 'declared' ? (http_login ?? []) : [];
+    }),
+  );
+  if (newLogins.length === 0) return [];
+
+  const readers = newLogins.includes('declared')
+    ? 'Your own Prometheus needs a StarRocks user then.'
+    : 'They wait with that if the deploy sees your own Prometheus, but any other reader of their metrics needs a StarRocks user.';
+  return [
+    `From their next start, the BEs ask for a login on their HTTP port. ${readers} Loaders read rejected rows from the ErrorURL, because \`load_tracking_logs\` cannot.`,
+  ];
 }

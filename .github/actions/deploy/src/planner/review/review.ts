@@ -49,6 +49,7 @@ import {
 } from './config-changes.ts';
 import { describeRemovedHosts, planHeadline, rolloutDangers } from './headline.ts';
 import { type HostTableRow, hostTableRows } from './host-rows.ts';
+import { httpLoginWarning } from './locked-out.ts';
 import { newAdministratorWarnings } from './new-administrators.ts';
 import { otherLeaderWarning } from './other-leader.ts';
 import { withFiltersOfBase } from './packet-filters.ts';
@@ -294,6 +295,7 @@ export function reviewChange(sides: BaseAndHeadConfigs, trust: readonly string[]
       ...settings.flatMap(setting => setting.dangerWarning ?? []),
       ...raisedDefaultWarning(base, head),
       ...rootPasswordWarning(sides),
+      ...httpLoginWarning(base, head),
       ...(isAccepted
         ? [...removedDisksWarning(world, head), ...otherLeaderWarning(head, world, steps)]
         : []),
