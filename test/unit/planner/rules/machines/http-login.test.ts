@@ -158,6 +158,14 @@ describe('the Prometheus of `monitoring`', () => {
     expect(notes(withUser, deployed(withUser))).toEqual([]);
   });
 
+  it('gets its user again in a cluster that is rebuilt on the same machines', () => {
+    const wiped = withMachine(emptyWorld(watched), '10.0.0.3', machine => ({
+      ...machine,
+      metrics_login: 'created',
+    }));
+    expect(notes(watched, wiped)).toEqual(['password-only', 'createMetricsUser', 'created']);
+  });
+
   it('keeps no BE from the login after an update', () => {
     expect(notes(watched, earlier)).toEqual(['createMetricsUser', 'created']);
     expect(warnings(watched, afterDeploy(watched, earlier))).toEqual([]);

@@ -49,6 +49,19 @@ export function createMetricsLoginRule(view: ClusterView): PlannerDecision | nul
   ]);
 }
 
+/** Before a bootstrap: a machine may still have the login that its Prometheus had in a cluster whose FEs are gone. */
+export function forgetMetricsLogin(view: ClusterView): PlannerDecision | null {
+  const host = hostOfPrometheusWithLogin(view.desired)?.address;
+  if (host === undefined || !requestIncludesHost(view.request, host)) return null;
+  if (view.machines.get(host)?.metrics_login !== 'created') return null;
+
+  return runStepsDecisionOrNull('reset the login of Prometheus', [
+    machineStep(host, 'enrol', `the new cluster has no user ${METRICS_USER} yet`, [
+      { kind: 'writeMetricsLogin', host, login: 'password-only' },
+    ]),
+  ]);
+}
+
 const SCRAPE_CONFIG = 'conf/prometheus/prometheus.yml';
 
 /** A running Prometheus must send the login before the first BE restarts. Its other files follow after the last one. */

@@ -46,6 +46,7 @@ import {
   stopsSkippingEntries,
 } from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
+import { forgetMetricsLogin } from '../machines/http-login.ts';
 import {
   pendingVersionChange,
   turnOf,
@@ -119,7 +120,7 @@ export function bootstrapNewClusterRule(view: ClusterView): PlannerDecision | nu
   const start = { ...composeUpOperation(founder), bootstraps: true } as const;
   const operations = [...objectStorageWriteTestOperations(view, founder), start];
   const step = nodeStep(founder, 'found', 'no FE exists yet', operations, [gate]);
-  return runStepsDecisionOrNull('bootstrap the cluster', [step]);
+  return forgetMetricsLogin(view) ?? runStepsDecisionOrNull('bootstrap the cluster', [step]);
 }
 
 /**
