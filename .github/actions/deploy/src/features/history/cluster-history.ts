@@ -98,9 +98,9 @@ async function askCluster(
     await updateWorld(machines.observe(world, { machines: [], probedHosts: 'all' }));
   if (!hasLeader(world)) return { world, whyNoSettings: failure ?? 'no leader answers' };
 
-  // A deploy reads the settings too, but does not go through all tables as `status` does.
+  // `stop` reads the settings too, but neither goes through all tables nor waits for the BEs' reports.
   await updateWorld(
-    addFactsOfRunningNodes({ ...options, mode: 'deploy', dryRun: false }, machines, world),
+    addFactsOfRunningNodes({ ...options, mode: 'stop', dryRun: false }, machines, world),
   );
 
   const silentNodes = Object.entries(world.setting_drift_by_node ?? {}).flatMap(([key, drift]) =>
