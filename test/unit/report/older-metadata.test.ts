@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { driftRows } from '#deploy/report/drift-issue.ts';
+import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { analyticsYaml } from './days.ts';
 import { ModelledCluster } from './modelled-cluster.ts';
@@ -15,7 +17,13 @@ it.each([
 
   const { report } = await cluster.run(verb);
 
-  const screen = renderRunSummaryScreen(report, 'never').replace(/\s+/g, ' ');
   expect(report.outcome).toBe(outcome);
-  expect(screen.match(/docker stop starrocks-fe/g), screen).toHaveLength(1);
+  for (const render of [renderRunSummaryScreen, renderRunAsPlainText]) {
+    const text = render(report, 'never').replace(/\s+/g, ' ');
+    expect(text.match(/docker stop starrocks-fe/g), text).toHaveLength(1);
+  }
+  if (verb === 'drift')
+    expect(driftRows(report)).toMatchObject([
+      { description: expect.stringMatching(/docker stop/) },
+    ]);
 });

@@ -3,6 +3,7 @@ import { textWidth } from '#compiler/base/text-columns.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { mysqlTable } from '#deploy/report/terminal-text.ts';
+import { days } from './days.ts';
 import { hostile, report } from './sample.ts';
 
 test('rows are drawn as the mysql client draws them', () => {
@@ -154,4 +155,14 @@ test('the run log and the job summary list each monitoring tool with its URL', (
     '| grafana | http&#58;//10.88.0.13:3000 | answers |',
   );
   expect(renderRunAsPlainText(report(), 'never')).not.toContain('Monitoring');
+});
+
+test('a log gives the headline and the cause of a dead machine once', () => {
+  const report = days(3)['a dead machine'] ?? expect.unreachable();
+  const [headline = '', ...lines] = renderRunAsPlainText(report, 'never').split('\n');
+
+  expect(lines).not.toContain(headline);
+  expect(lines.filter(line => /: (dead|silent|D_\w+)\b/.test(line))).toEqual([
+    expect.stringContaining('D_UNREACHABLE'),
+  ]);
 });

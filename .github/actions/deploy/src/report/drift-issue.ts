@@ -19,6 +19,7 @@ import {
   workflowRunLink,
 } from './markdown.ts';
 import { colonSeparatedPrefix, type Note, noteFromDeviation, problemNote } from './note.ts';
+import { withoutFailedChecks } from './repeated-causes.ts';
 import type { RunReport } from './run-report.ts';
 import { repairStep } from './summary-opening.ts';
 import { ownFindings } from './unfinished-notes.ts';
@@ -68,7 +69,7 @@ export function driftRows(report: RunReport): DriftRow[] {
   if (report.outcome === 'converged')
     return report.findings.filter(isHealthTrouble).map(findingRow);
 
-  const problems = report.problems.map(problem =>
+  const problems = withoutFailedChecks(report, report.problems).map(problem =>
     driftRow({ ...problemNote(problem), hint: '' }, problem.code),
   );
   const placesWithProblem = new Set(problems.map(({ place }) => place));
@@ -76,7 +77,7 @@ export function driftRows(report: RunReport): DriftRow[] {
     .filter(({ outcome, address }) => outcome === 'failed' && !placesWithProblem.has(address))
     .map(host => ({ place: host.address, description: host.why, stableId: 'not reached' }));
 
-  const postponed = (report.waiting ?? []).map(problem =>
+  const postponed = withoutFailedChecks(report, report.waiting).map(problem =>
     driftRow(problemNote(problem), `left for later: ${problem.code}`),
   );
   // A dead node on a machine in maintenance is only a warning, and no drift.

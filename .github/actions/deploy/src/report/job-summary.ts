@@ -26,6 +26,7 @@ import { healthColumns } from './node-table.ts';
 import { diagnosisNote, mergeNotes, type Note, noteFromDeviation, problemNote } from './note.ts';
 import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-renderers.ts';
 import { phaseTable } from './phases.ts';
+import { withoutFailedChecks } from './repeated-causes.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
 import { type JobPurpose, summaryOpening } from './summary-opening.ts';
 import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
@@ -72,7 +73,7 @@ export function jobSummary(
         : [escapeMarkdown(interruptionText(report.interruption)), ''],
     ),
     canarySection(report),
-    postponedChangesBox(2, report.waiting),
+    postponedChangesBox(2, withoutFailedChecks(report, report.waiting)),
     alertBox('WARNING', 3, report.dangers.map(sentenceAsMarkdown)),
     ...(hasFailed
       ? []

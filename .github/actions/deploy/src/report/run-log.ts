@@ -21,6 +21,7 @@ import {
 } from './note.ts';
 import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
+import { isRepeatedByProblem, withoutFailedChecks } from './repeated-causes.ts';
 import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
 import { windowLines } from './run-screen.ts';
 import { mysqlTable, padToWidth } from './terminal-text.ts';
@@ -75,7 +76,7 @@ export function renderRunAsPlainText(
     report.statements?.map(escapeControlCharacters) ?? [],
     logged(report.diagnoses.map(diagnosisNote)),
     windowLines(report),
-    logged(postponedChangeNotes(report.waiting)),
+    logged(postponedChangeNotes(withoutFailedChecks(report, report.waiting))),
     logged(report.problems.map(problemNote)),
   ];
   // A look at a cluster in trouble begins with that trouble. The log of any other run ends with its result.
@@ -136,8 +137,18 @@ function findingNotes(report: RunReport): Note[] {
     ) ||
     followsFromNewAddress(report, finding);
 
+  // The tables still have the rows of the nodes on such a machine.
+  const isOnUnreachableMachine = ({ kind, node }: Deviation): boolean =>
+    ['dead', 'silent'].includes(kind) &&
+    diagnoses.some(
+      diagnosis =>
+        diagnosis.code === 'D_UNREACHABLE' && diagnosis.node === splitNodeKey(node ?? '').host,
+    );
+
   return mergedFindingNotes(
-    ownFindings(report).map(finding => (isDiagnosed(finding) ? { ...finding, hint: '' } : finding)),
+    ownFindings(report)
+      .filter(finding => !isOnUnreachableMachine(finding) && !isRepeatedByProblem(finding, report))
+      .map(finding => (isDiagnosed(finding) ? { ...finding, hint: '' } : finding)),
     cluster,
   );
 }

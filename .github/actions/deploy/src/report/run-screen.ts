@@ -36,6 +36,7 @@ import {
   groupWavesIntoPhases,
   toWaveReport,
 } from './phases.ts';
+import { isRepeatedByProblem, withoutFailedChecks } from './repeated-causes.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
 import { renderScreen, type ScreenContent, type TerminalSize } from './screen-layout.ts';
 import { firstLines, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
@@ -256,10 +257,7 @@ function unexplainedFindingNotes(report: RunReport): Note[] {
   const findings = ownFindings(report)
     .filter(({ node }) => node === null || !isDiagnosedHost(report, splitNodeKey(node).host))
     .filter(({ node, kind }) => node !== null || kind !== clusterCause?.check)
-    .filter(
-      ({ health, found }) =>
-        health !== 'fail' || report.problems.every(({ message }) => message !== found),
-    )
+    .filter(finding => !isRepeatedByProblem(finding, report))
     .filter(finding => !followsFromNewAddress(report, finding))
     .filter(
       finding =>
@@ -317,11 +315,9 @@ function runNotes(report: RunReport, plan: readonly WaveReport[]): Note[] {
     ...mergedProblemNotes(problems),
     ...deviationsOf('error'),
     ...postponedChangeNotes(
-      waiting.filter(
+      withoutFailedChecks(report, waiting).filter(
         ({ host, message }) =>
-          !isDiagnosed(host) &&
-          diagnoses.every(({ seen }) => seen !== message) &&
-          report.findings.every(({ health, found }) => health !== 'fail' || found !== message),
+          !isDiagnosed(host) && diagnoses.every(({ seen }) => seen !== message),
       ),
     ),
     ...warningsBesideHeadline(report).map(warningNote),
