@@ -7,6 +7,7 @@ import writeFilterScript from '#deploy/remote/machine/firewall/write-filter.sh';
 import filesScript from '#deploy/remote/machine/settings/files.sh';
 import { shBlock } from '../check/examples.ts';
 import { describeUnless } from '../left-out.ts';
+import { firewalldObstacle, installFirewalld } from './firewalld.ts';
 import { PATIENTLY, SystemdMachine, systemdObstacle } from './systemd-machine.ts';
 
 const FILTER: PacketFilter = {
@@ -77,6 +78,12 @@ async function expectFiltering(): Promise<void> {
   for (const source of ['192.0.2.99', '2001:db8::99'])
     expect(await reachedFrom(source), source).toBe('8040 9030');
   expect(await list()).toContain('intact');
+}
+
+async function awaitOurUnits(): Promise<void> {
+  await expect
+    .poll(() => machine.run('systemctl list-jobs --no-legend'), PATIENTLY)
+    .not.toContain('starrocks');
 }
 
 /** As Tailscale and fail2ban have them. */
@@ -232,9 +239,7 @@ function story(program: 'nftables' | 'iptables'): void {
     "returns after a %s of the machine's own firewall",
     async verb => {
       await machine.run(`systemctl ${verb} nftables`);
-      await expect
-        .poll(() => machine.run('systemctl list-jobs --no-legend'))
-        .not.toContain('starrocks');
+      await awaitOurUnits();
       await expectFiltering();
     },
   );
@@ -278,6 +283,29 @@ function story(program: 'nftables' | 'iptables'): void {
         "/usr/sbin/nft list ruleset; find /etc -name 'starrocks-ha' -o -name '*-firewall*'",
       ),
     ).not.toMatch(/starrocks/i);
+  });
+
+  describeUnless(firewalldObstacle(), 'beside a firewalld that admits everybody', () => {
+    beforeAll(async () => {
+      await write(FILTER);
+      await installFirewalld(machine, program);
+    });
+
+    it.each(['start', 'reload', 'restart'])('holds after a %s by systemd', async verb => {
+      await machine.run(`systemctl ${verb} firewalld && firewall-cmd --state`);
+      await awaitOurUnits();
+      await expectFiltering();
+    });
+
+    it("survives firewalld's own reload as a table, and says that it is gone as a chain", async () => {
+      await machine.run('firewall-cmd --reload');
+      if (program === 'iptables') {
+        expect(await reachedFrom('192.0.2.99')).toBe(PORTS);
+        expect(await list()).not.toContain('intact');
+        await write(FILTER);
+      }
+      await expectFiltering();
+    });
   });
 }
 

@@ -71,8 +71,15 @@ iptables_programs() { if [ -e /proc/net/if_inet6 ]; then echo iptables ip6tables
 # jumps_of PROGRAM: prints the lines that delete our jumps
 jumps_of() { "$1" -w -S INPUT | sed -n "s/^-A \(INPUT -j $chain\)\$/-D \1/p"; }
 
+# For systemd, firewalld has started or reloaded before it deletes all chains. It answers only after that.
+await_firewalld() {
+  has_program firewall-cmd && has_systemd && systemctl is-active --quiet firewalld || return 0
+  timeout 30 firewall-cmd --state >/dev/null 2>&1 || :
+}
+
 # The jump comes first, because an earlier rule may accept the packet.
 load_iptables() {
+  await_firewalld
   for program in $(iptables_programs); do
     { printf '*filter\n:%s - [0:0]\n' "$chain" && cat "$here/rules.$program" && jumps_of "$program" &&
       printf '%s\n' "-I INPUT 1 -j $chain" COMMIT; } | "$program-restore" -w --noflush || return 1
