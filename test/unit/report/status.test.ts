@@ -71,11 +71,13 @@ describe('while one machine is off and the other FEs do not answer in time', () 
         | no answer within 20 s
         Look again in a minute. If it stays silent, read its \`logs\`, and run \`npm run
         repair -- restart --hosts 10.0.0.1 --service starrocks-fe\`.
-      ✗ The cluster: expected the leader's rows, found no FE returned the leader's
-        rows.
+      ✗ The cluster: no FE returned the leader's rows.
         Look again in a minute: FEs are slow to answer.
 
-      --details shows everything.
+      MACHINE   FE       BE       RELEASE  DISK  IF IT FAILS
+      10.0.0.1  unknown  1        ?              not known: no FE answers
+      10.0.0.2  unknown  1        ?              not known: no FE answers
+      10.0.0.3  unknown  unknown  ?              not known: no answer
       "
     `);
   });

@@ -31,6 +31,7 @@ test('if no leader answers, that is the only finding', () => {
       node: null,
       expected: "the leader's rows",
       found: '127.0.0.11: no answer within 20 s',
+      message: '127.0.0.11: no answer within 20 s.',
       hint: expect.stringContaining('more than half'),
     },
   ]);

@@ -249,6 +249,7 @@ function strayAddressDeviations(desired: ClusterJson, { hosts }: World): Deviati
       node: null,
       expected: `${address} on one machine`,
       found: `it is on ${holders.join(' and ')}`,
+      message: `The virtual IP ${address} is on ${joinWithAnd(holders)} at once.`,
       hint: 'Let IP protocol 112 (VRRP) pass between these machines, in their firewalls and in those of the network.',
     },
   ];
@@ -261,13 +262,15 @@ function addressesLeftByKeepalived(hosts: World['hosts']): Deviation[] {
 
     const { virtual_ip } = keepalived;
     const prefixLength = isIpv6(virtual_ip) ? 128 : 32;
+    const found = `keepalived was killed, and has left ${virtual_ip} on the machine`;
     return [
       {
         kind: 'stray-address',
         severity: 'error',
         node: nodeKey(host, KEEPALIVED),
         expected: `no ${virtual_ip} without keepalived`,
-        found: `keepalived was killed, and has left ${virtual_ip} on the machine`,
+        found,
+        message: `${found}.`,
         hint: `If cluster.yaml still has keepalived there, deploy. If not, run \`ip address flush to ${virtual_ip}/${prefixLength}\` there.`,
       },
     ];

@@ -195,6 +195,7 @@ function explainMissingRows(
       node: null,
       expected: "the leader's rows",
       found: why,
+      message: `${why}.`,
       hint,
     }),
   ];
@@ -206,7 +207,7 @@ function explainMissingRows(
     fullFrontends.some(({ key }) => errorAnswerOf(world, key)?.role !== undefined) ||
     !frontends.some(isDown);
   if (fullFrontends.length > 0 && mayHaveLeader)
-    return missingRows('no FE that takes a login', 'Free a connection first.');
+    return missingRows('no FE takes a login', 'Free a connection first.');
 
   const hasSlowFrontend = frontends.some(({ key }) => isTimedOutAnswer(world.node_answers[key]));
   if (hasSlowFrontend)
@@ -285,6 +286,7 @@ function clusterWideDeviations(view: ClusterView, rows: ClusterStatusRows): Devi
     node: null,
     expected: 'one FE with Role LEADER',
     found: 'no row says LEADER',
+    message: 'No row of SHOW FRONTENDS says LEADER.',
     hint: START_FOLLOWERS_HINT,
   });
   return [noLeader, ...sqlDeviations];
@@ -305,6 +307,7 @@ export function heldBalanceDeviations(desired: ClusterJson, after: World): Devia
       node: null,
       expected: 'tablet balancing as it was before the release changed',
       found: `its old settings are saved on ${addresses}, and nobody has restored them`,
+      message: `Nobody has restored the settings of tablet balancing, which a release change has saved on ${addresses}.`,
       hint: 'Deploy: it finishes the upgrade or the revert, then restores tablet balancing.',
     }),
   ];
