@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { textWidth } from '#compiler/base/text-columns.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
+import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { mysqlTable } from '#deploy/report/terminal-text.ts';
 import { days } from './days.ts';
 import { hostile, report } from './sample.ts';
@@ -165,4 +166,15 @@ test('a log gives the headline and the cause of a dead machine once', () => {
   expect(lines.filter(line => /: (dead|silent|D_\w+)\b/.test(line))).toEqual([
     expect.stringContaining('D_UNREACHABLE'),
   ]);
+});
+
+test('a deploy, which has no diagnoses, gives the cause of a dead machine once', () => {
+  const status = days(3)['a dead machine'] ?? expect.unreachable();
+  const report = { ...status, mode: 'deploy', diagnoses: [] } as const;
+  expect(report.findings.map(({ kind }) => kind)).toContain('dead');
+
+  for (const render of [renderRunSummaryScreen, renderRunAsPlainText])
+    expect(render(report, 'never').match(/E_UNREACHABLE|expected Alive/g)).toEqual([
+      'E_UNREACHABLE',
+    ]);
 });
