@@ -428,6 +428,13 @@ describe('the health checks', () => {
     ).toMatchSnapshot();
   });
 
+  it('never advise `status`, which prints them', () => {
+    const circular = cases
+      .flatMap(([subject, , facts]) => judge(subject, facts))
+      .filter(({ check, advice = check.advice }) => /\bstatus`/.test(advice.hint));
+    expect(circular.map(({ check }) => check.name)).toEqual([]);
+  });
+
   it('have a test case for each documented warning and failure level, and for no other', () => {
     const seen = new Set(
       cases.flatMap(([, , , found]) => (/^(warn|fail) /.test(found) ? found : [])),
