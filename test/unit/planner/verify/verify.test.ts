@@ -322,7 +322,11 @@ test('a root user without a password is reported only if cluster.yaml configures
   expect(verifyCluster(desired(), null, world(after), nobody)).toEqual([]);
   const wanted = { ...desired(), password_env: 'STARROCKS_PASSWORD' };
   expect(verifyCluster(wanted, null, world(after), nobody)).toMatchObject([
-    { kind: 'root-open', severity: 'error' },
+    {
+      kind: 'root-open',
+      severity: 'error',
+      message: 'root logs in with no password, although cluster.yaml asks for one.',
+    },
   ]);
 });
 
