@@ -7,6 +7,7 @@ import {
   isConfMappingKind,
   resolveSchemaRef,
   type SchemaNode,
+  schemaOfFreeKeys,
   schemaOfKey,
   schemaTypes,
 } from '../schema/keys.ts';
@@ -152,9 +153,10 @@ class ValueNormalizer {
   }
 
   #readMapping(node: MapNode, nodeSchema: SchemaNode): YamlNode {
-    const { properties, additionalProperties, 'x-kind': kind = '' } = nodeSchema;
-    if (kind === 'accounts' && typeof additionalProperties === 'object')
-      return mapEntryValues(node, value => this.visit(value, additionalProperties));
+    const { properties, 'x-kind': kind = '' } = nodeSchema;
+    const valueSchema = schemaOfFreeKeys(nodeSchema);
+    if (valueSchema !== undefined)
+      return mapEntryValues(node, value => this.visit(value, valueSchema));
     if (properties === undefined)
       return mapEntryValues(node, (value, name) =>
         this.#recordReading(value, this.#readLine(value, name, kind)),

@@ -179,10 +179,14 @@ function readList(text: string, item: SchemaNode): PlainYamlValue | undefined {
   // Refuse a text that contains a `#` comment: in a YAML block scalar, its words would become entries of the list.
   if (isNoneWord(text) || /(^|\s)#/.test(text)) return undefined;
 
+  // Blanks and commas are part of a privilege.
+  const separator =
+    item['x-kind'] === 'privilege' ? /\s*[;\n]\s*/ : /[\s;]|,(?!(?:medium|capacity):)/;
+
   // Do not split at the comma before `medium:` or `capacity:`, because StarRocks writes `/disk1,medium:SSD;/disk2`.
   const parts = text
     .replaceAll(/,\s*(medium|capacity)\s*:\s*/gi, (_, key: string) => `,${key.toLowerCase()}:`)
-    .split(/[\s;]|,(?!(?:medium|capacity):)/)
+    .split(separator)
     .filter(part => part !== '');
 
   const entries = parts.map(part => readListEntry(part, item));

@@ -1,4 +1,4 @@
-import { isSettingsKind, type SchemaNode, schemaTypes } from '../schema/keys.ts';
+import { isSettingsKind, type SchemaNode, schemaOfFreeKeys, schemaTypes } from '../schema/keys.ts';
 import {
   allowsEmptyMapping,
   FOLLOWER_SYNONYMS_PATTERN,
@@ -45,14 +45,12 @@ export const editorSchema = (keys: KeysSchema): Json => ({
 function withForms(node: SchemaNode): Json {
   if (node.$ref !== undefined) return { ...node };
 
-  const { properties, items, 'x-edit': _edit, 'x-kind': kind, ...rest } = node;
+  const { properties, items, 'x-edit': _edit, 'x-kind': _kind, ...rest } = node;
+  const valueSchema = schemaOfFreeKeys(node);
   const inner = {
     ...(properties === undefined ? {} : { properties: eachWithForms(properties) }),
     ...(items === undefined ? {} : { items: withForms(items) }),
-    ...(kind === 'accounts' &&
-      typeof node.additionalProperties === 'object' && {
-        additionalProperties: withForms(node.additionalProperties),
-      }),
+    ...(valueSchema === undefined ? {} : { additionalProperties: withForms(valueSchema) }),
   };
   if (allowsEmptyMapping(node))
     return { ...rest, ...inner, ...emptyOrPastedSchema(node), ...knownSettings(node) };

@@ -65,6 +65,16 @@ export const schemaOfKey = (
 ): SchemaNode | undefined => (Object.hasOwn(properties, name) ? properties[name] : undefined);
 
 /**
+ * Returns the schema of the values in a mapping with free names, such as `accounts.users`. Returns undefined for a mapping
+ * with an `x-kind`, because that kind decides how its values are read.
+ */
+export const schemaOfFreeKeys = ({
+  additionalProperties,
+  'x-kind': kind,
+}: SchemaNode): SchemaNode | undefined =>
+  kind === undefined && typeof additionalProperties === 'object' ? additionalProperties : undefined;
+
+/**
  * The mappings of cluster.yaml whose entries go to StarRocks as settings. `volume` means the properties of a storage
  * volume, which an FE parses in the same way as its conf file.
  */

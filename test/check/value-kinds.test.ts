@@ -8,6 +8,7 @@ import {
   isSettingsKind,
   resolveSchemaRef,
   type SchemaNode,
+  schemaOfFreeKeys,
   schemaTypes,
 } from '#compiler/schema/keys.ts';
 import { INPUT_KINDS } from '#deploy/action/job.ts';
@@ -17,12 +18,14 @@ import { COMMANDS } from '#deploy/cli/command-list.ts';
 
 /** The kinds that `clean-form.ts` and the rules read, without a list of forms. */
 const KINDS_WITH_OWN_READER = [
-  'accounts',
   'addresses',
   'environment',
   'files',
   'host_key',
+  'host_pattern',
+  'ldap_login',
   'options',
+  'privilege',
   'variables',
   'window',
 ];
@@ -31,6 +34,8 @@ function keysWithoutKind(reference: SchemaNode, path: string): string[] {
   const node = resolveSchemaRef(reference);
   const { properties, items, pattern, 'x-kind': kind = '' } = node;
   if (items !== undefined) return keysWithoutKind(items, `${path}[]`);
+  const valueSchema = schemaOfFreeKeys(node);
+  if (valueSchema !== undefined) return keysWithoutKind(valueSchema, `${path}.*`);
   if (properties !== undefined)
     return Object.entries(properties).flatMap(([name, inner]) =>
       keysWithoutKind(inner, `${path}.${name}`),
@@ -52,8 +57,9 @@ it('every cluster.yaml key declares its value type: give it an `x-kind`', () => 
     a: { type: 'string' },
     b: { type: 'object' },
     c: { items: { type: 'string', 'x-kind': 'x' } },
+    d: { type: 'object', additionalProperties: { type: 'string' } },
   };
-  expect(keysWithoutKind({ properties }, '')).toEqual(['.a', '.b', '.c[]']);
+  expect(keysWithoutKind({ properties }, '')).toEqual(['.a', '.b', '.c[]', '.d.*']);
 });
 
 it('every CLI option declares its value type: name it in its placeholder', () => {

@@ -133,6 +133,7 @@ it.each([
   ['users: { ann: { roles: [] } }', 'E_MISSING_KEY', 'no way to log in'],
   ['users: { ann: { password: ANN_PASSWORD, ldap: true } }', 'E_VALUE', '`password` too'],
   ['users: { ann: { password: STARROCKS_PASSWORD } }', 'E_VALUE', 'password of deploys'],
+  ['users: { ann: { password: "op://prod/ann/password" } }', 'E_PASSWORD', 'PASSWORD_COMMAND'],
   ['users: { ann: { ldap: true, host: 10.0.0.0/8 } }', 'E_FORMAT', '10.0.5.%'],
   ['users: { ann: { ldap: true, role: [] } }', 'E_UNKNOWN_KEY', '`roles`'],
   ['users: { ann: { ldap: true, roles: [db_admn] } }', 'E_VALUE', '`db_admin`'],
@@ -155,6 +156,15 @@ it.each([
   const errors = errorsOf(accounts);
   expect(errors.map(error => error.code)).toEqual([code]);
   expect(`${errors[0]?.message} ${errors[0]?.hint}`).toContain(phrase);
+});
+
+it.each([
+  ['roles:\n    a: SELECT, INSERT ON TABLE a.b', 'roles: { a: ["SELECT, INSERT ON TABLE a.b"] }'],
+  ['users: { ann: { password: $ANN_PASSWORD } }', 'users: { ann: { password: ANN_PASSWORD } }'],
+])('%s is read as %s', (written, clean) => {
+  const accountsOf = (lines: string) => compiled(`accounts:\n  ${lines}`).clusterJson?.accounts;
+  expect(errorsOf(written)).toEqual([]);
+  expect(accountsOf(written)).toEqual(accountsOf(clean));
 });
 
 it.each(['hunter2$x', '20240101'])('the password %s is refused, and not repeated', password => {
