@@ -1,5 +1,7 @@
 /** The key `accounts` as generated/cluster.json has it, and the names that it may hold. */
 
+import { FIRST_RELEASE_BY_FEATURE } from '../releases/release-table.ts';
+
 /** A user or a role. */
 export interface DeclaredGrantee {
   readonly name: string;
@@ -61,6 +63,11 @@ export const GROUP_PROPERTIES: readonly string[] = [
   'big_query_mem_limit',
   'spill_mem_limit_threshold',
 ];
+
+export const firstReleaseWithGroupProperty = (property: string): string =>
+  property.endsWith('_percent')
+    ? FIRST_RELEASE_BY_FEATURE.cpuPercentOfGroups
+    : FIRST_RELEASE_BY_FEATURE.verboseResourceGroups;
 
 export const BUILT_IN_GROUPS: readonly string[] = ['default_wg', 'default_mv_wg'];
 

@@ -183,15 +183,8 @@ function readObject(kind: string, words: Words): GrantTarget {
   if (kind === 'USER') return readUser(words);
   if (kind === 'DATABASE') return { kind, database: readDatabase(words) };
 
-  const noun = kind.toLowerCase();
-  const database = livesInDatabase(kind) ? readDatabase(words) : undefined;
-  if (database !== undefined && !words.take('.'))
-    throw new Mistake(
-      `The ${noun} lacks its database.`,
-      `Write for example \`${declaredTargetText({ kind, database: 'sales', name: database })}\`.`,
-    );
-
-  const name = words.takeName(noun);
+  const database = livesInDatabase(kind) ? readDatabaseBeforeName(kind, words) : undefined;
+  const name = words.takeName(kind.toLowerCase());
   if (words.next === '.' || (kind === 'CATALOG' && name !== 'default_catalog'))
     throw new Mistake('`accounts` covers only `default_catalog`.', OTHER_CATALOGS_HINT);
 
@@ -199,6 +192,24 @@ function readObject(kind: string, words: Words): GrantTarget {
   return /^(GLOBAL )?FUNCTION$/.test(kind)
     ? { ...object, name: name.toLowerCase(), takes: readArgumentTypes(words) }
     : object;
+}
+
+/** Reads `sales.` or `default_catalog.sales.`. */
+function readDatabaseBeforeName(kind: string, words: Words): string {
+  const hasCatalog = words.next?.replaceAll('`', '') === 'default_catalog' && words.rest[3] === '.';
+  if (hasCatalog) {
+    words.takeName('catalog');
+    words.take('.');
+  }
+
+  const database = readDatabase(words);
+  if (words.take('.')) return database;
+  if (words.next === '-')
+    throw new Mistake('A name with `-` needs backquotes.', 'Put the name between backquotes.');
+  throw new Mistake(
+    `The ${kind.toLowerCase()} lacks its database.`,
+    `Write for example \`${declaredTargetText({ kind, database: 'sales', name: database })}\`.`,
+  );
 }
 
 function readUser(words: Words): GrantTarget {

@@ -183,6 +183,10 @@ export const FIRST_RELEASE_BY_FEATURE = {
   computeNodeBlacklist: '4.0.0',
   /** A storage volume has the property `aws.s3.use_web_identity_token_file`. */
   webIdentity: '4.0.0',
+  /** Resource groups have `cpu_weight`, and SHOW VERBOSE RESOURCE GROUPS lists all their limits. */
+  verboseResourceGroups: '3.3.4',
+  /** Resource groups have `cpu_weight_percent` and `exclusive_cpu_percent` (ResourceGroup.java). */
+  cpuPercentOfGroups: '4.1.0',
   /** StarRocks has `ALTER SYSTEM TRANSFER LEADER`. */
   transferLeader: '4.2.0',
 } as const;

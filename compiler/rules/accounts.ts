@@ -8,6 +8,7 @@ import {
   type DeclaredLogin,
   type DeclaredResourceGroup,
   type DeclaredUser,
+  firstReleaseWithGroupProperty,
   GROUP_PROPERTIES,
   isHostPattern,
   isRoleName,
@@ -25,6 +26,7 @@ import {
 import { METRICS_USER } from '../contract/http-login.ts';
 import type { ClusterYamlFinding, DiagnosticCode } from '../diagnostics/diagnostic.ts';
 import { nearestMatch } from '../diagnostics/nearest.ts';
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '../releases/release-table.ts';
 import { type ConfLine, confValueText } from '../schema/settings.ts';
 import {
   booleanValue,
@@ -46,6 +48,13 @@ import type { UnvalidatedCluster } from './unvalidated-cluster.ts';
 export function checkAccounts(draft: UnvalidatedCluster): ClusterYamlFinding[] {
   if (!declaresAccounts(draft)) return [];
 
+  const { version } = draft.starrocks;
+  const firstRelease = FIRST_RELEASE_BY_FEATURE.verboseResourceGroups;
+  if (version !== undefined && !isAtLeast(releaseOf(draft) ?? firstRelease, firstRelease)) {
+    const message = `\`accounts\` needs StarRocks ${firstRelease} or later.`;
+    return [{ code: 'E_VALUE', at: version.at, message, hint: 'Upgrade, or delete `accounts`.' }];
+  }
+
   const reader = new AccountsReader(draft);
   reader.read();
   return reader.findings;
@@ -57,6 +66,9 @@ export const declaredAccountsOf = (draft: UnvalidatedCluster): DeclaredAccounts 
 
 const declaresAccounts = ({ accounts }: UnvalidatedCluster): boolean =>
   Object.values(accounts).some(lines => lines.length > 0);
+
+const releaseOf = ({ starrocks }: UnvalidatedCluster): string | undefined =>
+  /^\d+\.\d+\.\d+/.exec(starrocks.version?.value ?? '')?.[0];
 
 const textsIn = (list: YamlNode | undefined): Located<string>[] =>
   listItems(list).flatMap(item => textValue(item) ?? []);
@@ -78,7 +90,7 @@ class AccountsReader {
 
   constructor(draft: UnvalidatedCluster) {
     this.#draft = draft;
-    this.#release = /^\d+\.\d+\.\d+/.exec(draft.starrocks.version?.value ?? '')?.[0];
+    this.#release = releaseOf(draft);
     this.#rolesByName = new Map(draft.accounts.roles.map(line => [line.name, line]));
   }
 
@@ -273,7 +285,17 @@ class AccountsReader {
     for (const { at } of users.filter(user => !isUserName(user.value)))
       this.#report('E_FORMAT', at, 'StarRocks takes no user of this name.', 'Write no host.');
 
-    const roles = this.#readRoleNames(textsIn(childNode(value, 'roles')));
+    const roleNames = textsIn(childNode(value, 'roles'));
+    // ResourceGroupMgr.getUnqualifiedRole leaves them out.
+    for (const { at } of roleNames.filter(role => ADMINISTRATOR_ROLES.includes(role.value)))
+      this.#report(
+        'E_VALUE',
+        at,
+        'StarRocks assigns no query to a resource group by a built-in role.',
+        'List those users under `users`, or give them a role of your own.',
+      );
+
+    const roles = this.#readRoleNames(roleNames);
     if (value.kind === 'map' && users.length + roles.length === 0)
       this.#report(
         'E_MISSING_KEY',
@@ -284,7 +306,10 @@ class AccountsReader {
 
     const properties = GROUP_PROPERTIES.flatMap(property => {
       const node = childNode(value, property);
-      return node === undefined ? [] : [[property, shownByStarRocks(node)] as const];
+      if (node === undefined) return [];
+
+      this.#checkReleaseHas(property, node.at);
+      return [[property, shownByStarRocks(node)] as const];
     });
     const cpuKeyCount = properties.filter(([property]) => CPU_PROPERTIES.includes(property)).length;
     if (value.kind === 'map' && cpuKeyCount !== 1)
@@ -296,6 +321,17 @@ class AccountsReader {
       );
 
     return { name, users: sortedValues(users), roles, properties: Object.fromEntries(properties) };
+  }
+
+  #checkReleaseHas(groupProperty: string, at: Span): void {
+    const firstRelease = firstReleaseWithGroupProperty(groupProperty);
+    if (!isAtLeast(this.#release ?? firstRelease, firstRelease))
+      this.#report(
+        'E_VALUE',
+        at,
+        `\`${groupProperty}\` needs StarRocks ${firstRelease} or later.`,
+        'Write `cpu_weight` or `exclusive_cpu_cores`, or upgrade.',
+      );
   }
 }
 

@@ -29,6 +29,7 @@ describe('a privilege', () => {
       'ALL PRIVILEGES ON VIEW a.b with grant option',
       'SELECT, ALTER, DROP ON VIEW a.b WITH GRANT OPTION',
     ],
+    ['SELECT ON TABLE default_catalog.sales.orders', 'SELECT ON TABLE sales.orders'],
     ['ALTER ON RESOURCE GROUP bi', 'ALTER ON RESOURCE GROUP bi'],
     ['CREATE MATERIALIZED VIEW ON DATABASE `all`', 'CREATE MATERIALIZED VIEW ON DATABASE `all`'],
     [
@@ -60,6 +61,7 @@ describe('a privilege', () => {
     ['SELECT ON sales.*', 'ALL TABLES IN DATABASE'],
     ['SELECT ON TABLE sales.`*`', 'ALL TABLES IN DATABASE'],
     ['SELECT ON TABLE orders', '`TABLE sales.orders`'],
+    ['SELECT ON TABLE my-sales.orders', 'backquotes'],
     ['SELECT ON TABLE hive.sales.orders', 'external catalogs'],
     ['GRANT SELECT ON TABLE a.b', 'For example'],
     ['SELECT ON TABLE a.b TO USER ann', 'Delete `TO`'],
@@ -146,6 +148,11 @@ it.each([
     'E_MISSING_KEY',
     'No query would run',
   ],
+  [
+    'resource_groups: { bi: { roles: [db_admin], cpu_weight: 1, mem_limit: 30% } }',
+    'E_VALUE',
+    'built-in role',
+  ],
   ['resource_groups: { bi: { users: [a], mem_limit: 30% } }', 'E_VALUE', 'exactly one'],
   [
     'resource_groups: { bi: { users: [a], cpu_weight: 1, mem_limit: 8G } }',
@@ -165,6 +172,23 @@ it.each([
   const accountsOf = (lines: string) => compiled(`accounts:\n  ${lines}`).clusterJson?.accounts;
   expect(errorsOf(written)).toEqual([]);
   expect(accountsOf(written)).toEqual(accountsOf(clean));
+});
+
+it.each([
+  ['3.3.3', '3.3.4', 'users: { ann: { ldap: true } }'],
+  [
+    '4.0.18',
+    '4.1.1',
+    'resource_groups: { bi: { users: [a], cpu_weight_percent: 5, mem_limit: 30% } }',
+  ],
+])('StarRocks %s is too old, and %s is not, for %s', (older, newer, accounts) => {
+  const refusalsIn = (release: string) => {
+    const text = `${HEAD.replace('4.1.10', release)}accounts:\n  ${accounts}\n`;
+    const { diagnostics } = compile({ file: 'cluster.yaml', text, previous: null });
+    return diagnostics.filter(({ code }) => code === 'E_VALUE').map(({ message }) => message);
+  };
+  expect(refusalsIn(older)).toEqual([expect.stringContaining('needs StarRocks')]);
+  expect(refusalsIn(newer)).toEqual([]);
 });
 
 it.each(['hunter2$x', '20240101'])('the password %s is refused, and not repeated', password => {

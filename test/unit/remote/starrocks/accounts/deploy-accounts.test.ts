@@ -2,12 +2,18 @@ import { describe, expect, it } from 'vitest';
 import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
 import { importedAccounts } from '#deploy/features/look/imported-accounts.ts';
 import { uncomparedLoginDeviations } from '#deploy/planner/verify/unread-accounts.ts';
+import { dueAccountChanges } from '#deploy/planner/world/accounts/due-changes.ts';
+import {
+  accountsAsDeployed,
+  NO_DECLARED_ACCOUNTS,
+} from '#deploy/planner/world/accounts/observed-accounts.ts';
 import { readResourceGroups } from '#deploy/remote/starrocks/accounts/resource-groups.ts';
 import { readAccounts } from '#deploy/remote/starrocks/accounts/users-and-roles.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import {
   type AccountsDeploy,
+  compiledWith,
   type DeployOptions,
   deployAccounts,
   frontendInProcess,
@@ -268,6 +274,17 @@ describe('what cannot be done now', () => {
     };
     expect(codesOf(await deploy(declared))).toEqual([]);
     expect((await deploy(declared)).titles).toEqual([]);
+  });
+
+  it('a limit of a resource group waits until every FE has the release that knows it', async () => {
+    const resource_groups = { bi: { users: ['ann'], cpu_weight_percent: 5, mem_limit: '30%' } };
+    const desired = compiledWith({ resource_groups });
+    const observed = accountsAsDeployed(NO_DECLARED_ACCOUNTS, NO_DECLARED_ACCOUNTS);
+
+    expect(dueAccountChanges(desired, observed, '4.0.18').heldBack).toMatchObject([
+      { cause: 'release' },
+    ]);
+    expect(dueAccountChanges(desired, observed, '4.1.10').heldBack).toEqual([]);
   });
 
   it("a role that only root may grant leaves the user's other roles active", async () => {

@@ -164,8 +164,10 @@ function whyGroupIsNotDeclarable(
 ): string | undefined {
   const { name, classifiers, properties } = group;
   const roles = classifiedBy(group, 'role');
+  const isOwnRole = (role: string): boolean =>
+    isDeclarableRole(role) && !ADMINISTRATOR_ROLES.includes(role);
   const count = classifiedBy(group, 'user').length + roles.length;
-  if (count === 0 || count < classifiers.length || !roles.every(isDeclarableRole))
+  if (count === 0 || count < classifiers.length || !roles.every(isOwnRole))
     return 'it does not choose its queries by declared users and roles alone';
   if (!isRoleName(name)) return 'of its name';
   return CPU_PROPERTIES.filter(key => key in properties).length === 1

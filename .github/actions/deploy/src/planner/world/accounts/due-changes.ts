@@ -1,7 +1,9 @@
 /** Decides which changes of accounts a deploy makes now, and why it leaves the others. */
 
+import { firstReleaseWithGroupProperty } from '#compiler/accounts/declared-accounts.ts';
 import { declaredTargetText, privilegesOnKind } from '#compiler/accounts/privileges.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
+import { isAtLeast } from '#compiler/releases/release-table.ts';
 import { ROOT_USER } from '../nodes/placement.ts';
 import { type AccountChange, accountChangeKey, accountChanges } from './account-changes.ts';
 import {
@@ -16,7 +18,7 @@ export type HeldBackChange = {
 } /** The run lacks the user's variable, or has a replaced value in it. */ & (
   | { readonly cause: 'unset' | 'outdated' }
   | { readonly cause: 'missing object' }
-  /** An FE has yet to get the release that has the privilege. */
+  /** An FE has yet to get the release that has the privilege, or the property of a resource group. */
   | { readonly cause: 'release' }
   /** This run has sent the change. `refusal` is null if StarRocks took it, and does not show it. */
   | { readonly cause: 'sent'; readonly refusal: string | null }
@@ -48,6 +50,10 @@ export function dueAccountChanges(
 
     const refusal = observed.sent_changes?.[accountChangeKey(change)];
     if (refusal !== undefined) return { change, cause: 'sent', refusal };
+    if (change.kind === 'setGroup') {
+      const needed = Object.keys(change.group.properties).map(firstReleaseWithGroupProperty);
+      return needed.every(first => isAtLeast(release, first)) ? null : { change, cause: 'release' };
+    }
     if (change.kind !== 'grant') return null;
 
     const { privilege, on } = change.right;
