@@ -227,6 +227,45 @@ describe('passwords', () => {
     ]);
   });
 
+  it.each([
+    [
+      'a new host',
+      { ...TEAM, users: { reports: { ...reports, host: '10.%' } } },
+      'drop the user reports,',
+    ],
+    [
+      'a renamed role',
+      { roles: { reader: [READ] }, users: { reports: { ...reports, roles: ['reader'] } } },
+      'drop the role analyst,',
+    ],
+  ])('that a run lacks let the user keep its access in spite of %s', async (_, declared, loss) => {
+    const { sql, deploy } = await clusterAfter();
+    await deploy(TEAM);
+
+    const { postponed } = await deploy(declared, { env: {} });
+    expect(postponed).toMatchObject([
+      { code: 'E_SECRET_MISSING', message: expect.stringContaining(loss) },
+    ]);
+    expect((await readAccounts(sql)).users).toContainEqual(
+      expect.objectContaining({ name: 'reports', host: '%', roles: ['analyst'] }),
+    );
+
+    expect((await deploy(declared)).titles).toContainEqual(expect.stringContaining(loss));
+  });
+
+  it('that a run lacks make it name every loss that waits, however many there are', async () => {
+    const { deploy } = await clusterAfter();
+    const names = [...'abcdefg'];
+    const teamWith = (roles: readonly string[]) => ({
+      ...TEAM,
+      users: Object.fromEntries(names.map(name => [name, { ...reports, roles }])),
+    });
+    await deploy(teamWith(['analyst']));
+
+    const { postponed } = await deploy(teamWith([]), { env: {} });
+    expect(postponed[0]?.message.match(/(?<=revoke from the user )\w/g)).toEqual(names);
+  });
+
   it('are compared with the record if the FE runs no scripts', async () => {
     const { sql } = await clusterAfter();
     const withoutScripts = overheard(sql, text => {

@@ -109,10 +109,9 @@ function problemOfCause(
     alike.map(({ change }) => change),
     declared,
   );
-  const steps = abbreviateList(
-    [...losses, ...earlyLosses, ...gains].map(({ title }) => `"${title}"`),
-    SHOWN_STEPS,
-  );
+  const lossTitles = [...losses, ...earlyLosses].map(({ title }) => `"${title}"`);
+  const gainTitles = gains.map(({ title }) => `"${title}"`);
+  const steps = abbreviateList([...lossTitles, ...gainTitles], SHOWN_STEPS);
 
   const accounts = new Set(alike.map(({ change }) => change.account));
   const users = declared.users.filter(user => accounts.has(userAccountKey(user)));
@@ -135,7 +134,16 @@ function problemOfCause(
         ),
       ];
     case 'unset': {
-      const message = `This run lacks ${abbreviateList(variables, SHOWN_STEPS)}, so it leaves ${users.length === 1 ? 'that user as it is' : 'those users as they are'}. Still due: ${steps}.`;
+      // Every loss is named, because the team believes that this access is gone.
+      const message = [
+        `This run lacks ${abbreviateList(variables, SHOWN_STEPS)}, so it leaves ${users.length === 1 ? 'that user as it is' : 'those users as they are'}.`,
+        lossTitles.length === 0
+          ? []
+          : `This access is not taken away yet: ${lossTitles.join(', ')}.`,
+        gainTitles.length === 0 ? [] : `Still due: ${abbreviateList(gainTitles, SHOWN_STEPS)}.`,
+      ]
+        .flat()
+        .join(' ');
       const setVariable = adviceForGitHub(
         'Set the variable, or pass it to the workflows as a GitHub secret',
         'Add the variable to this job',

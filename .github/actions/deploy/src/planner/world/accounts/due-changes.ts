@@ -1,6 +1,9 @@
 /** Decides which changes of accounts a deploy makes now, and why it leaves the others. */
 
-import { firstReleaseWithGroupProperty } from '#compiler/accounts/declared-accounts.ts';
+import {
+  type DeclaredAccounts,
+  firstReleaseWithGroupProperty,
+} from '#compiler/accounts/declared-accounts.ts';
 import { declaredTargetText, privilegesOnKind } from '#compiler/accounts/privileges.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { isAtLeast } from '#compiler/releases/release-table.ts';
@@ -9,6 +12,7 @@ import { type AccountChange, accountChangeKey, accountChanges } from './account-
 import {
   NO_DECLARED_ACCOUNTS,
   type ObservedAccounts,
+  roleAccountKey,
   userAccountKey,
   userNameOf,
 } from './observed-accounts.ts';
@@ -36,17 +40,17 @@ export function dueAccountChanges(
   release: string,
 ): DueAccountChanges {
   const changes = accountChanges(accounts, observed, [ROOT_USER, user]);
-  const existingUsers = new Set(observed.users.map(userAccountKey));
+  const untouched = accountsOfUntouchedUsers(accounts, observed, changes);
   const missingObjects = new Set(observed.missing_objects);
   const possible: AccountChange[] = [];
   const heldBack: HeldBackChange[] = [];
 
   const obstacleOf = (change: AccountChange): HeldBackChange | null => {
-    const { account } = change;
-    const password = observed.passwords[account];
-    if (password === 'unset') return { change, cause: password };
-    if (password === 'outdated' && (change.kind === 'setLogin' || !existingUsers.has(account)))
-      return { change, cause: password };
+    const { account, kind } = change;
+    const cause = untouched.get(account);
+    if (cause !== undefined) return { change, cause };
+    if (kind === 'setLogin' && observed.passwords[account] === 'outdated')
+      return { change, cause: 'outdated' };
 
     const refusal = observed.sent_changes?.[accountChangeKey(change)];
     if (refusal !== undefined) return { change, cause: 'sent', refusal };
@@ -85,6 +89,48 @@ export function dueAccountChanges(
   }
 
   return { possible, heldBack };
+}
+
+/**
+ * A run leaves a user as it is if it lacks the password, or could create the user only with a replaced one. That user
+ * gains nothing, so it must also keep the accounts that it works with today, or a renamed role or a new host would lock it out.
+ * @returns the cause by the keys of those users, of their accounts under other hosts, and of their deleted roles
+ */
+function accountsOfUntouchedUsers(
+  declared: DeclaredAccounts,
+  observed: ObservedAccounts,
+  changes: readonly AccountChange[],
+): Map<string, 'unset' | 'outdated'> {
+  const changesByAccount = Map.groupBy(changes, ({ account }) => account);
+  const usersByName = Map.groupBy(observed.users, ({ name }) => name);
+  const causes = new Map<string, 'unset' | 'outdated'>();
+
+  const keepRoles = (names: readonly string[], cause: 'unset' | 'outdated'): void => {
+    for (const role of observed.roles.filter(({ name }) => names.includes(name))) {
+      const account = roleAccountKey(role);
+      const isDropped = changesByAccount.get(account)?.[0]?.kind === 'drop';
+      if (!isDropped || causes.has(account)) continue;
+
+      causes.set(account, cause);
+      keepRoles(role.roles, cause);
+    }
+  };
+
+  for (const user of declared.users) {
+    const account = userAccountKey(user);
+    const password = observed.passwords[account];
+    const [first] = changesByAccount.get(account) ?? [];
+    const isUntouched =
+      password === 'unset' || (password === 'outdated' && first?.kind === 'createUser');
+    if (first === undefined || !isUntouched) continue;
+
+    causes.set(account, password);
+    for (const present of usersByName.get(user.name) ?? []) {
+      causes.set(userAccountKey(present), password);
+      keepRoles(present.roles, password);
+    }
+  }
+  return causes;
 }
 
 /**
