@@ -142,6 +142,23 @@ describe('whose accounts a deploy changes', () => {
   });
 });
 
+it('resource groups give up their reserved cores before another group takes them', async () => {
+  const { deploy } = await clusterAfter();
+  const reserving = (exclusive_cpu_cores: number) => ({
+    users: ['ann'],
+    exclusive_cpu_cores,
+    mem_limit: '30%',
+  });
+  await deploy({ resource_groups: { etl: reserving(2), old: reserving(1) } });
+
+  const { titles } = await deploy({ resource_groups: { bi: reserving(2), etl: reserving(1) } });
+  expect(titles.map(title => title.split(':')[0])).toEqual([
+    'drop the resource group old',
+    'change the resource group etl',
+    'create the resource group bi',
+  ]);
+});
+
 describe('a change by hand', () => {
   it.each([
     [`GRANT ${WRITE} TO USER reports`, `revoke from the user reports: ${WRITE}`],

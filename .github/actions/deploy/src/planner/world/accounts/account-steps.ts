@@ -24,7 +24,10 @@ export interface AccountStep {
 
 /** The steps of a deploy, in their order. Gains come before losses, so that a privilege can move without a gap. */
 export interface AccountSteps {
-  /** Takes roles out of roles first if others go in, because StarRocks refuses a cycle even for a moment. */
+  /**
+   * The losses without which StarRocks would refuse a gain. It allows no cycle of roles, and no more reserved cores than
+   * a BE has, even for a moment.
+   */
   readonly earlyLosses: readonly AccountStep[];
   readonly gains: readonly AccountStep[];
   readonly losses: readonly AccountStep[];
@@ -82,13 +85,20 @@ export function accountSteps(
     nestsRoles && change.kind === 'revokeRole' && isAmongRoles(change);
   const losses = ofKinds(changes, 'revokeRole', 'revoke', 'revokeOption');
 
+  const groups = ofKinds(changes, 'setGroup');
+  const reserving = groups.filter(reservesMoreCores);
+  const groupDrops = ofKinds(changes, 'dropGroup').flatMap(dropStep);
+
   return {
-    earlyLosses: lossSteps(losses.filter(isEarly), roles),
+    earlyLosses: [
+      ...lossSteps(losses.filter(isEarly), roles),
+      ...(reserving.length > 0 ? groupDrops : []),
+    ],
     gains: [
       ...stepIfAny(ofKinds(changes, 'takeOver'), accounts => `take over ${accounts}`),
       ...stepIfAny(ofKinds(changes, 'createRole', 'createUser'), accounts => `create ${accounts}`),
       ...loginSteps(ofKinds(changes, 'setLogin')),
-      ...ofKinds(changes, 'setGroup').map(groupStep),
+      ...[...groups.filter(group => !reserving.includes(group)), ...reserving].map(groupStep),
       ...gainSteps(ofKinds(changes, 'grantRole', 'grant', 'activateRoles'), roles),
     ],
     losses: [
@@ -96,10 +106,16 @@ export function accountSteps(
         losses.filter(change => !isEarly(change)),
         roles,
       ),
-      ...ofKinds(changes, 'drop', 'dropGroup').flatMap(dropStep),
+      ...(reserving.length > 0 ? [] : groupDrops),
+      ...ofKinds(changes, 'drop').flatMap(dropStep),
     ],
   };
 }
+
+const reservesMoreCores = ({ group, present }: ChangeOf<'setGroup'>): boolean =>
+  ['exclusive_cpu_cores', 'exclusive_cpu_percent'].some(
+    key => Number(group.properties[key] ?? 0) > Number(present?.properties[key] ?? 0),
+  );
 
 function loginSteps(changes: readonly ChangeOf<'setLogin'>[]): AccountStep[] {
   const passwords = changes.filter(({ login }) => 'password_env' in login);
