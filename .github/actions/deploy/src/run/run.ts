@@ -63,7 +63,7 @@ import {
   withAdviceForGoneMachine,
 } from './machines/unreached-problems.ts';
 import { buildRunReport } from './make-report.ts';
-import { manageAccounts } from './plan/manage-accounts.ts';
+import { manageAccounts, withAccountsOfLastDeploy } from './plan/manage-accounts.ts';
 import {
   addFactsOfRunningNodes,
   addFactsOfWorkLeft,
@@ -358,7 +358,11 @@ async function observe({ options, machines, state }: Run): Promise<World> {
     findRemovedGlobalVariables(options.generatedFolder, desired.cluster),
     manageAccounts(options, machines),
   ]);
-  const connected = await machines.connect(history);
+  const connected = await withAccountsOfLastDeploy(
+    options,
+    machines,
+    await machines.connect(history),
+  );
 
   const unreached = new Map(
     [...machines.unreached].filter(([address]) => request.recovery?.lost.has(address) !== true),

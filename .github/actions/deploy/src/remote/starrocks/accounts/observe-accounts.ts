@@ -57,15 +57,16 @@ export async function observeAccounts(
 ): Promise<ObservedAccounts> {
   const { declared } = wanted;
   const sql = withBatchedReads(connection);
-  const [allRoles, { users: allUsers }, allGroups] = await Promise.all([
-    listRoles(sql),
-    listUsers(sql),
-    readResourceGroups(sql),
-  ]);
+  const allRoles = await listRoles(sql);
   const record = accountRecordIn(allRoles);
   const recorded_keys = Object.keys(record.accounts);
   const ours = new Set([...recorded_keys, ...declaredAccountKeys(declared)]);
+  if (ours.size === 0) return { roles: [], users: [], groups: [], recorded_keys, passwords: {} };
 
+  const [{ users: allUsers }, allGroups] = await Promise.all([
+    listUsers(sql),
+    readResourceGroups(sql),
+  ]);
   const listedUsers = allUsers.filter(user => !user.isDomain && ours.has(userAccountKey(user)));
   const logins = listedUsers.length === 0 ? null : await readStoredLogins(connection);
   const loginOf = (user: DeclaredUser | Omit<SqlUser, 'roles'>): StoredLogin | undefined =>

@@ -33,6 +33,10 @@ export class LiveAccounts {
     this.#access = access;
   }
 
+  get isManaged(): boolean {
+    return this.#wanted !== null;
+  }
+
   manage(wanted: WantedAccounts): void {
     this.#wanted = wanted;
     this.forget();
