@@ -76,9 +76,14 @@ function groupRows(state: ClusterState, hidden: readonly string[]): Table {
   );
 }
 
+/** More than any test declares, unless it wants a refusal. */
+const CORES_OF_BE = 64;
+
 /** ResourceGroupAnalyzer.java */
 function checked(properties: Readonly<Record<string, string>>): Record<string, string> {
   const { mem_limit: memory = '', spill_mem_limit_threshold: spill = '' } = properties;
+  if (Number(properties['cpu_weight']) > CORES_OF_BE)
+    throw analyzing(`cpu_weight should range from 0 to ${CORES_OF_BE}`);
   if (spill === '100%')
     throw analyzing('spill_mem_limit_threshold should range from 0.00(exclude) to 1.00(exclude)');
   if (
