@@ -134,6 +134,18 @@ export function tellAccountsStory(stage: () => Stage): void {
     expect(await cluster.touchedSince(containers)).toEqual([]);
   });
 
+  it('a step that StarRocks refuses has failed, and holds no other step back', async () => {
+    const { cluster } = stage();
+    const bi = { ...resource_groups.bi, cpu_weight: 100_000 };
+    declare({ ...teamWith([READ, WRITE]), resource_groups: { bi } });
+    const { outcome, steps } = await cluster.run('deploy');
+    expect([outcome, steps.map(step => step.outcome)]).toEqual(['failed', ['failed', 'done']]);
+    await expectReports(FIRST, ['read', 'write'], [READ, WRITE]);
+
+    declare(teamWith([READ]));
+    await cluster.deploy();
+  });
+
   it('changes by hand are drift, which a deploy undoes', async () => {
     const { cluster } = stage();
     for (const statement of [

@@ -35,6 +35,9 @@ export class DeployError extends Error {
   }
 }
 
+/** A step has left some of its changes unmade. It has failed, but the run goes on, and the planner reports what is left. */
+export class IncompleteStepError extends Error {}
+
 /** Returns null in place of a DeployError. @throws any other error, because that is a bug */
 export const nullOnDeployError = <T>(work: Promise<T>): Promise<T | null> =>
   work.catch(error => {

@@ -1,4 +1,4 @@
-import { DeployError, type Problem } from '../base/error.ts';
+import { DeployError, IncompleteStepError, type Problem } from '../base/error.ts';
 import { unapprovedSteps } from '../planner/plan/approval.ts';
 import { whyStepMustNotStart } from '../planner/plan/refuse-step.ts';
 import type { ClusterView, MutableRunProgress } from '../planner/world/cluster-view.ts';
@@ -78,7 +78,10 @@ export async function runWave({
     const title = stepTitle(step);
     const startedAtMs = Date.now();
     onProgress({ host: step.host, service: step.service, activity: title });
-    const outcome = await runStep(step);
+    const outcome = await runStep(step).catch((error: unknown) => {
+      if (error instanceof IncompleteStepError) return 'failed' as const;
+      throw error;
+    });
     onProgress({ host: step.host, service: step.service, activity: null });
 
     if (outcome === 'not-begun')

@@ -4,6 +4,7 @@ import {
   unknownWithCause,
   unknownWithReason,
 } from '#compiler/base/known-or-unknown.ts';
+import { IncompleteStepError } from '../../../base/error.ts';
 import type { AccountStep } from '../../../planner/world/accounts/account-steps.ts';
 import {
   MAY_NOT_MANAGE_ACCOUNTS,
@@ -73,7 +74,10 @@ export class LiveAccounts {
     }
   }
 
-  /** Every change may arrive twice, so a lost answer only repeats the step. @throws DeployError if no leader takes it */
+  /**
+   * Every change may arrive twice, so a lost answer only repeats the step.
+   * @throws DeployError if no leader takes it; IncompleteStepError after a refused change or a cancellation
+   */
   async apply({ account_changes }: AccountStep, signal?: AbortSignal): Promise<void> {
     const wanted = this.#wanted;
     if (wanted === null) throw new Error('the plan changes accounts that this run has not read');
@@ -83,6 +87,9 @@ export class LiveAccounts {
       this.#withLeader(sql => sendAccountChanges(sql, account_changes, wanted, signal)),
     );
     for (const [key, refusal] of refusalsByKey) this.#sentChanges.set(key, refusal);
+
+    const madeCount = [...refusalsByKey.values()].filter(refusal => refusal === null).length;
+    if (madeCount < account_changes.length) throw new IncompleteStepError();
   }
 
   /** Each statement has the time limit, and the whole has none, because the work grows with the accounts. */
