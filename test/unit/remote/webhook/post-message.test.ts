@@ -126,6 +126,15 @@ it("a gateway's page with status 200 confirms nothing, and reaches the terminal 
     expect(await post(chats.addressOf(chat))).toMatch(/status 200: <html>\\x1b.{1,250}$/);
 });
 
+it('a refusal that quotes the address is said without the token of any service', async () => {
+  chats.instead = (response, { url }) => response.writeHead(404).end(`Cannot POST ${url}`);
+  for (const chat of CHATS) {
+    const failure = await post(chats.addressOf(chat));
+    expect(failure).toContain('Cannot POST');
+    expect(failure).not.toContain(TOKEN);
+  }
+});
+
 it('a redirect is not followed', async () => {
   chats.instead = response => response.writeHead(307, { Location: '/elsewhere' }).end();
   expect(await post(chats.addressOf('json'))).toContain('status 307');
