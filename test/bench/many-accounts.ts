@@ -86,9 +86,9 @@ function secondsOfIdlePlan({ project }: Cluster): number {
   const seconds = [...rounds(7)].map(() => {
     const begunAtMs = performance.now();
     const { outcome } = JSON.parse(
-      execFileSync(process.execPath, words, { env, encoding: 'utf8' }),
+      execFileSync(process.execPath, words, { env, encoding: 'utf8', stdio: 'pipe' }),
     );
-    if (outcome !== 'unchanged') throw new Error(`the plan is not idle: ${outcome}`);
+    if (outcome !== 'converged') throw new Error(`the plan is not idle: ${outcome}`);
     return (performance.now() - begunAtMs) / 1000;
   });
   return median(seconds.sort((a, b) => a - b));
