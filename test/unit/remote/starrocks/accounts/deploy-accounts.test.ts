@@ -2,12 +2,18 @@ import { describe, expect, it } from 'vitest';
 import { passwordHash } from '#deploy/base/safe-text/password-hash.ts';
 import { importedAccounts } from '#deploy/features/look/imported-accounts.ts';
 import { uncomparedLoginDeviations } from '#deploy/planner/verify/unread-accounts.ts';
+import { dueAccountChanges } from '#deploy/planner/world/accounts/due-changes.ts';
+import {
+  accountsAsDeployed,
+  NO_DECLARED_ACCOUNTS,
+} from '#deploy/planner/world/accounts/observed-accounts.ts';
 import { readResourceGroups } from '#deploy/remote/starrocks/accounts/resource-groups.ts';
 import { readAccounts } from '#deploy/remote/starrocks/accounts/users-and-roles.ts';
 import type { SqlConnection } from '#deploy/remote/starrocks/session/client.ts';
 import { SqlFailure } from '#deploy/remote/starrocks/session/sql-failure.ts';
 import {
   type AccountsDeploy,
+  compiledWith,
   type DeployOptions,
   deployAccounts,
   frontendInProcess,
@@ -136,6 +142,23 @@ describe('whose accounts a deploy changes', () => {
   });
 });
 
+it('resource groups give up their reserved cores before another group takes them', async () => {
+  const { deploy } = await clusterAfter();
+  const reserving = (exclusive_cpu_cores: number) => ({
+    users: ['ann'],
+    exclusive_cpu_cores,
+    mem_limit: '30%',
+  });
+  await deploy({ resource_groups: { etl: reserving(2), old: reserving(1) } });
+
+  const { titles } = await deploy({ resource_groups: { bi: reserving(2), etl: reserving(1) } });
+  expect(titles.map(title => title.split(':')[0])).toEqual([
+    'drop the resource group old',
+    'change the resource group etl',
+    'create the resource group bi',
+  ]);
+});
+
 describe('a change by hand', () => {
   it.each([
     [`GRANT ${WRITE} TO USER reports`, `revoke from the user reports: ${WRITE}`],
@@ -221,6 +244,45 @@ describe('passwords', () => {
     ]);
   });
 
+  it.each([
+    [
+      'a new host',
+      { ...TEAM, users: { reports: { ...reports, host: '10.%' } } },
+      'drop the user reports,',
+    ],
+    [
+      'a renamed role',
+      { roles: { reader: [READ] }, users: { reports: { ...reports, roles: ['reader'] } } },
+      'drop the role analyst,',
+    ],
+  ])('that a run lacks let the user keep its access in spite of %s', async (_, declared, loss) => {
+    const { sql, deploy } = await clusterAfter();
+    await deploy(TEAM);
+
+    const { postponed } = await deploy(declared, { env: {} });
+    expect(postponed).toMatchObject([
+      { code: 'E_SECRET_MISSING', message: expect.stringContaining(loss) },
+    ]);
+    expect((await readAccounts(sql)).users).toContainEqual(
+      expect.objectContaining({ name: 'reports', host: '%', roles: ['analyst'] }),
+    );
+
+    expect((await deploy(declared)).titles).toContainEqual(expect.stringContaining(loss));
+  });
+
+  it('that a run lacks make it name every loss that waits, however many there are', async () => {
+    const { deploy } = await clusterAfter();
+    const names = [...'abcdefg'];
+    const teamWith = (roles: readonly string[]) => ({
+      ...TEAM,
+      users: Object.fromEntries(names.map(name => [name, { ...reports, roles }])),
+    });
+    await deploy(teamWith(['analyst']));
+
+    const { postponed } = await deploy(teamWith([]), { env: {} });
+    expect(postponed[0]?.message.match(/(?<=revoke from the user )\w/g)).toEqual(names);
+  });
+
   it('are compared with the record if the FE runs no scripts', async () => {
     const { sql } = await clusterAfter();
     const withoutScripts = overheard(sql, text => {
@@ -268,6 +330,17 @@ describe('what cannot be done now', () => {
     };
     expect(codesOf(await deploy(declared))).toEqual([]);
     expect((await deploy(declared)).titles).toEqual([]);
+  });
+
+  it('a limit of a resource group waits until every FE has the release that knows it', async () => {
+    const resource_groups = { bi: { users: ['ann'], cpu_weight_percent: 5, mem_limit: '30%' } };
+    const desired = compiledWith({ resource_groups });
+    const observed = accountsAsDeployed(NO_DECLARED_ACCOUNTS, NO_DECLARED_ACCOUNTS);
+
+    expect(dueAccountChanges(desired, observed, '4.0.18').heldBack).toMatchObject([
+      { cause: 'release' },
+    ]);
+    expect(dueAccountChanges(desired, observed, '4.1.10').heldBack).toEqual([]);
   });
 
   it("a role that only root may grant leaves the user's other roles active", async () => {
