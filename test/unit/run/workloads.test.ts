@@ -48,6 +48,14 @@ const HARD_DAYS: [string, Day][] = [
     'a schema change begins shortly before a long load ends',
     day({ jobs: [once('insert', -130, 590), once('schema change', 450, 580)] }),
   ],
+  [
+    'a backup begins while the FE of a rebooting machine exits',
+    day({ change: 'reboot', jobs: [once('backup', 8, 300)] }),
+  ],
+  [
+    'such a backup outlasts the limit for jobs',
+    day({ change: 'reboot', jobs: [once('backup', 8, 2100)] }),
+  ],
 ];
 
 let player: DayPlayer;

@@ -6,8 +6,8 @@ import { buildView, initialRunProgress } from '#deploy/planner/world/cluster-vie
 import type { OpenTransaction } from '#deploy/planner/world/replicas/drain-facts.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { isLongLoad, RunningLoadsWaiter } from '#deploy/remote/starrocks/loads/running-jobs.ts';
-import type { ObservationScope } from '#deploy/run/converge-types.ts';
-import { confirmStopAfterLoads } from '#deploy/run/waits/after-loads.ts';
+import type { ConvergeOptions, ObservationScope } from '#deploy/run/converge-types.ts';
+import { confirmStop } from '#deploy/run/waits/confirm-stop.ts';
 import { RunningJobWaiter } from '#deploy/run/waits/job-waits.ts';
 import { runWave } from '#deploy/run/wave.ts';
 import { Clock } from '../../../backup-model/clock.ts';
@@ -200,8 +200,11 @@ describe('a blacklisted BE that has waited long for its loads', () => {
       approved: null,
       signal,
       onProgress: () => undefined,
-      confirmStop: () => confirmStopAfterLoads(steps, view, { fleet, jobWaiter: waiter, signal }),
-    };
+      stopGuard: {
+        hasMetLoadSince: () => true,
+        confirm: (...stop) => confirmStop(...stop, { fleet, jobWaiter: waiter, signal }),
+      },
+    } satisfies ConvergeOptions;
 
     const problems = await clock.rule(() =>
       runWave({ steps, view, fleet: fleet as never, progress, records: [], options }),

@@ -21,14 +21,14 @@ import { feFolderOnHost } from '../remote/machine/session/requests.ts';
 import { addressRangeText } from '../report/addresses.ts';
 import { type SimulatedClients, startSimulatedClients } from './clients/simulate-clients.ts';
 import { type ConvergeResult, converge } from './converge.ts';
-import type { StepRecord } from './converge-types.ts';
+import type { ConvergeOptions, StepRecord } from './converge-types.ts';
 import { FrontendFallback } from './frontend-fallback.ts';
 import { LeaderTurn } from './leader/leader-turn.ts';
 import type { ClusterMachines } from './machines/cluster-machines.ts';
 import type { OpenRunRecorder } from './records/open-run-recorder.ts';
 import { recordCommit, recordingCommitFirst } from './records/record-commit.ts';
 import type { RunOptions } from './run-state.ts';
-import { confirmStopAfterLoads } from './waits/after-loads.ts';
+import { confirmStop } from './waits/confirm-stop.ts';
 import { jobWaiterOfRun } from './waits/job-waits.ts';
 import { UnhealthyTabletMonitor, waitForTabletRepairs } from './waits/tablet-waits.ts';
 import { requestAtEachWave } from './windows/window-clock.ts';
@@ -121,15 +121,7 @@ export async function applyPlan(
       onProgress,
       signal,
       waitBeforeSteps,
-      // Several steps may ask at once, so each has its own time limit.
-      confirmStop: async (steps, view, waitBeganAtMs) =>
-        liveCluster.statements.runningLoadsWaiter.wasIdleSince(waitBeganAtMs)
-          ? null
-          : confirmStopAfterLoads(steps, view, {
-              fleet: machines,
-              jobWaiter: jobWaiterOfRun(options, machines),
-              signal,
-            }),
+      ...(!stopsWholeCluster(request) && { stopGuard: stopGuardOfRun(options, machines) }),
       currentRequest: requestAtEachWave(options),
       tabletDetails,
     },
@@ -148,6 +140,21 @@ export async function applyPlan(
   const problems = result.problems.map(problem => withAdviceToInterruptJobs(firstView, problem));
   return { ...result, problems, postponed: result.postponed ?? postponed, notes };
 }
+
+const stopGuardOfRun = (
+  options: RunOptions,
+  machines: ClusterMachines,
+): NonNullable<ConvergeOptions['stopGuard']> => ({
+  hasMetLoadSince: timeMs =>
+    machines.liveCluster.statements.runningLoadsWaiter.hasMetLoadSince(timeMs),
+  // Several steps may ask at once, so each has its own time limit.
+  confirm: (steps, view, stop) =>
+    confirmStop(steps, view, stop, {
+      fleet: machines,
+      jobWaiter: jobWaiterOfRun(options, machines),
+      signal: options.signal,
+    }),
+});
 
 /**
  * Tidies up after a run has stopped halfway. `rebalance` switches tablet repair and balancing back on and takes BEs off

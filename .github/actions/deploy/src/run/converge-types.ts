@@ -6,6 +6,7 @@ import type { LoadKind } from '../planner/world/loads/load-jobs.ts';
 import type { Operation } from '../planner/world/operation.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { World } from '../planner/world/world.ts';
+import type { StopInStep } from './waits/stops-to-confirm.ts';
 
 /** For this long, an answer of the cluster counts as fresh. After that, the run asks again before it acts on it. */
 export const FRESH_MS = 1000;
@@ -88,12 +89,13 @@ export interface ConvergeOptions {
     steps: readonly Step[],
     view: ClusterView,
   ) => Promise<boolean | Problem>;
-  /** Called in a step that has waited for loads, before it stops its node. Returns a problem if it must not. */
-  readonly confirmStop?: (
-    steps: readonly Step[],
-    view: ClusterView,
-    waitBeganAtMs: number,
-  ) => Promise<Problem | null>;
+  /** Checks the cluster again inside a step whose gates have become outdated. */
+  readonly stopGuard?: {
+    /** Whether a step has waited for a load since this time of `performance.now`. */
+    hasMetLoadSince(timeMs: number): boolean;
+    /** Returns a problem if the stop must not happen. */
+    confirm(steps: readonly Step[], view: ClusterView, stop: StopInStep): Promise<Problem | null>;
+  };
   /** Returns the request for the next decision, which changes when the restart window closes. */
   readonly currentRequest?: () => RunRequest;
   /** Adds details about unhealthy tablets to progress messages and problems. */

@@ -19,6 +19,7 @@ import type {
   StepRecordOutcome,
 } from './converge-types.ts';
 import { unapprovedStepsProblem } from './inputs/approval.ts';
+import { type StopInStep, stopsToConfirm } from './waits/stops-to-confirm.ts';
 
 interface Wave {
   readonly steps: readonly Step[];
@@ -32,10 +33,8 @@ interface Wave {
   readonly options: ConvergeOptions;
 }
 
-const isWaitBeforeStop = (operation: Operation): boolean =>
-  operation.kind === 'sql' &&
-  operation.statement.kind === 'awaitLoads' &&
-  operation.statement.is_node_back !== true;
+/** An operation that lasts longer than this outdates the checks before its step. So does such a wait for an earlier step. */
+const CHECKS_VALID_MS = 2000;
 
 /** Runs the steps of a wave together. When one fails, the others finish their operation and start no new one. */
 export async function runWave({
@@ -49,6 +48,7 @@ export async function runWave({
   const { approved, onProgress, signal } = options;
   const problems: Problem[] = [];
   const gracePeriod = GracePeriod.of(signal);
+  const beganAtMs = performance.now();
 
   const unapproved = approved === null ? [] : unapprovedSteps(approved, view.desired, steps);
   if (approved !== null && unapproved.length > 0)
@@ -95,7 +95,14 @@ export async function runWave({
   async function runStep(step: Step): Promise<StepRecordOutcome> {
     let hasBegun = false;
     const lastMachineOperation = step.operations.findLast(({ kind }) => kind !== 'sql');
-    for (const operation of step.operations) {
+    const stops = options.stopGuard && stopsToConfirm(step, steps, view);
+    let areChecksOutdated = step.outage === null && isLongAgo(beganAtMs);
+
+    for (const [index, operation] of step.operations.entries()) {
+      const stop = stops?.get(index);
+      if (stop === 'after its FE' || (stop === 'first' && areChecksOutdated))
+        await confirmStop(step, stop, step.operations.slice(0, index));
+
       if (problems.length > 0 || signal.aborted) {
         if (problems.length === 0) problems.push(runCancelledProblem(stepTitle(step)));
         return hasBegun ? 'failed' : 'not-begun';
@@ -111,30 +118,48 @@ export async function runWave({
             activity: `${operationText(operation)}: ${text}`,
           });
         const then = operation === lastMachineOperation ? 'observe' : 'more';
-        const running = runOperation(operation, then, showProgress).then(() => true);
+        const startedAtMs = performance.now();
+        const running = fleet.run(operation, then, showProgress).then(() => true);
         const hasFinished = await gracePeriod.within(CANCELLATION_DEADLINES_MS.operation, running);
         if (hasFinished === null) {
           problems.push(leftRunningProblem(step, operation));
           return 'running';
         }
+        areChecksOutdated ||=
+          isLongAgo(startedAtMs) || options.stopGuard?.hasMetLoadSince(startedAtMs) === true;
       } catch (error) {
-        if (!(error instanceof DeployError)) throw error;
-        const { problem } = error;
-        problems.push({ ...problem, host: problem.host ?? step.host, step: stepTitle(step) });
+        addProblemOfStep(step, problemOf(error));
         return 'failed';
       }
     }
     return 'done';
   }
 
-  /** @throws DeployError */
-  async function runOperation(...call: Parameters<FleetOperations['run']>): Promise<void> {
-    const startedAtMs = performance.now();
-    await fleet.run(...call);
+  /** If the stop must not happen, adds the reason to `problems`, and starts the nodes again that `done` has stopped. */
+  async function confirmStop(
+    step: Step,
+    stop: StopInStep,
+    done: readonly Operation[],
+  ): Promise<void> {
+    const { stopGuard } = options;
+    if (stopGuard === undefined || problems.length > 0 || signal.aborted) return;
 
-    if (!isWaitBeforeStop(call[0]) || signal.aborted) return;
-    const problem = await options.confirmStop?.(steps, view, startedAtMs);
-    if (problem != null) throw new DeployError(problem);
+    const confirming = stopGuard.confirm(steps, view, stop).catch(problemOf);
+    const problem = await gracePeriod.within(CANCELLATION_DEADLINES_MS.operation, confirming);
+    if (problem === null || signal.aborted) return;
+    addProblemOfStep(step, problem);
+
+    for (const operation of done) {
+      if (operation.kind !== 'stop') continue;
+      const { host, service, expected_digest } = operation;
+      const start: Operation = { kind: 'restart', host, service, expected_digest };
+      rememberOperation(start);
+      await fleet.run(start, 'observe').catch(error => addProblemOfStep(step, problemOf(error)));
+    }
+  }
+
+  function addProblemOfStep(step: Step, problem: Problem): void {
+    problems.push({ ...problem, host: problem.host ?? step.host, step: stepTitle(step) });
   }
 
   function rememberOperation(operation: Operation): void {
@@ -148,6 +173,14 @@ export async function runWave({
       start_time: node?.row?.alive === true ? reportedStartTime(node.row) : null,
     };
   }
+}
+
+const isLongAgo = (timeMs: number): boolean => performance.now() - timeMs > CHECKS_VALID_MS;
+
+/** @throws the error itself if it is a bug of this program */
+function problemOf(error: unknown): Problem {
+  if (error instanceof DeployError) return error.problem;
+  throw error;
 }
 
 const leftRunningProblem = (step: Step, operation: Operation): Problem => ({

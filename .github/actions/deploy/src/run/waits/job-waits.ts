@@ -130,14 +130,11 @@ export class RunningJobWaiter {
     return this.#wait(harm === 'all jobs, unavoidably' ? 'long jobs' : harm, steps, view);
   }
 
-  /** Waits for the other jobs that have begun while a blacklisted BE waited for its loads. Returns null if it may stop. */
-  async waitAfterLoads(steps: readonly Step[], view: ClusterView): Promise<Problem | null> {
-    const { mayInterruptJobs, signal } = this.#options;
-    while (!mayInterruptJobs && !signal.aborted) {
-      const waited = await this.#wait('no loads', steps, view);
-      if (waited !== true) return waited || null;
-    }
-    return null;
+  /** The same inside a step, for the jobs besides loads that have begun since its gates were checked. */
+  async waitInStep(steps: readonly Step[], view: ClusterView): Promise<boolean | Problem> {
+    const isHarmless = stopsOnlyFrontends(steps, view) && harmToJobs(steps, view) === null;
+    if (this.#options.mayInterruptJobs || isHarmless) return false;
+    return this.#wait('no loads', steps, view);
   }
 
   async #wait(
@@ -383,7 +380,7 @@ function stopsOnlyFrontends(steps: readonly Step[], view: ClusterView): boolean 
  * The jobs that a stop would set back:
  * - `long jobs`: the steps blacklist each BE, and then wait for the open loads themselves. Only a load that is long
  *   already comes first, and one that began while another BE was away: it needs both BEs that are left.
- * - `no loads`: the steps have done that, and no new load uses their BEs.
+ * - `no loads`: the steps have begun, and have done for the loads what they can.
  * - `all jobs`: a BE stops while new loads still choose it, although a blacklist could prevent that.
  * - `all jobs, unavoidably`: only a proxy keeps new loads away from the leader, nothing keeps them from a compute node without
  *   a blacklist, and they fail in an accepted outage anyway. Under loads that never pause, such a node could never restart.

@@ -232,10 +232,9 @@ export class RunningLoadsWaiter {
     return [...this.#overdue.values()];
   }
 
-  /** Whether the wait that began at this time has met no load, and has lasted little more than its minimum. */
-  wasIdleSince(beganAtMs: number): boolean {
-    const isPrompt = performance.now() - beganAtMs <= 2 * this.#timing.minimumWaitMs;
-    return isPrompt && this.#sawLoadAtMs < beganAtMs;
+  /** @param timeMs a time of `performance.now` */
+  hasMetLoadSince(timeMs: number): boolean {
+    return this.#sawLoadAtMs >= timeMs;
   }
 
   /** As `wait`, after a BE is back. No load fails if it outlasts this wait, because the next stop waits for it again. */

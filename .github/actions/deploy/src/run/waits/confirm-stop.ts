@@ -1,4 +1,4 @@
-/** A blacklisted BE may wait many minutes for its loads. The gates of its step were checked before that. */
+/** A step may wait many minutes for loads, an image or another node. Its gates were checked before that. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { RUN_AGAIN, way } from '#compiler/base/way-out.ts';
@@ -21,20 +21,36 @@ import {
   tablesOfGroups,
 } from '../../planner/world/replicas/replica-map.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
-import type { FleetOperations } from '../converge-types.ts';
+import type { FleetOperations, ObservationScope } from '../converge-types.ts';
 import { backendsAtReplicaGate, type RunningJobWaiter } from './job-waits.ts';
+import type { StopInStep } from './stops-to-confirm.ts';
 
 /** A replica may publish a write later than the others. Its BE tells the leader with its next report, within a minute. */
 const LATE_REPLICA = { limitMs: 90_000, pollMs: 2000 };
+/** An election takes seconds. Only the next leader's heartbeats show which BEs are alive. */
+const NEXT_LEADER = { limitMs: 60_000, pollMs: 1000 };
 
 interface Means {
   readonly fleet: Pick<FleetOperations, 'observe'>;
-  readonly jobWaiter: Pick<RunningJobWaiter, 'waitAfterLoads'>;
+  readonly jobWaiter: Pick<RunningJobWaiter, 'waitInStep'>;
   readonly signal: AbortSignal;
 }
 
-/** Waits for the jobs that have begun meanwhile, and checks that the other nodes and their replicas are still there. Returns null if so. */
-export async function confirmStopAfterLoads(
+const ROWS: ObservationScope = { machines: [], probedHosts: [], poll: ['rows'] };
+
+/**
+ * Waits for the jobs that have begun meanwhile, and checks that the other nodes are still there. Returns null if so, and
+ * after a cancellation, because the step then starts no further operation.
+ */
+export const confirmStop = (
+  steps: readonly Step[],
+  view: ClusterView,
+  stop: StopInStep,
+  means: Means,
+): Promise<Problem | null> =>
+  (stop === 'first' ? confirmFirstStop : confirmStopAfterFrontend)(steps, view, means);
+
+async function confirmFirstStop(
   steps: readonly Step[],
   view: ClusterView,
   { fleet, jobWaiter, signal }: Means,
@@ -42,15 +58,13 @@ export async function confirmStopAfterLoads(
   const needsReplicas = backendsAtReplicaGate(steps, view).length > 0;
   let lagsSinceMs: number | undefined;
 
-  // After a cancellation, the step starts no further operation.
   while (!signal.aborted) {
-    const jobsProblem = await jobWaiter.waitAfterLoads(steps, view);
-    if (jobsProblem !== null) return jobsProblem;
+    const waited = await jobWaiter.waitInStep(steps, view);
+    if (waited === true) continue;
+    if (waited !== false) return waited;
 
     const world = await fleet.observe(view.world, {
-      machines: [],
-      probedHosts: [],
-      poll: ['rows'],
+      ...ROWS,
       ...(needsReplicas && { replicas: 'read' }),
     });
     const now = buildView({ ...view, world });
@@ -69,11 +83,39 @@ export async function confirmStopAfterLoads(
   return null;
 }
 
+/** The stopped FE may have led, so the rows come first: they name the FE that knows the jobs. */
+async function confirmStopAfterFrontend(
+  steps: readonly Step[],
+  view: ClusterView,
+  { fleet, jobWaiter, signal }: Means,
+): Promise<Problem | null> {
+  let { world } = view;
+  let failsSinceMs: number | undefined;
+
+  while (!signal.aborted) {
+    world = await fleet.observe(world, ROWS);
+    const now = buildView({ ...view, world });
+    const failure = describeDeadBackends(steps, view, now);
+    if (failure === null) {
+      const waited = await jobWaiter.waitInStep(steps, now);
+      if (waited !== true) return waited || null;
+      failsSinceMs = undefined;
+      continue;
+    }
+
+    failsSinceMs ??= performance.now();
+    if (performance.now() - failsSinceMs >= NEXT_LEADER.limitMs)
+      return changedClusterProblem(failure);
+    await sleep(NEXT_LEADER.pollMs);
+  }
+  return null;
+}
+
 const changedClusterProblem = (change: string): Problem =>
   planProblem(
     'E_GATE',
     null,
-    `The node was not stopped, because ${change} while the run waited for loads.`,
+    `The node was not stopped, because ${change} while its step waited.`,
     way`The cluster changed during this run. ${RUN_AGAIN}.`,
   );
 
@@ -107,6 +149,21 @@ function endangeredTablets(steps: readonly Step[], view: ClusterView): TabletGro
   return [
     ...new Set(stopping.flatMap(node => tabletsThatNeedBackend(view, unhealthy, node, stopping))),
   ];
+}
+
+function describeDeadBackends(
+  steps: readonly Step[],
+  before: ClusterView,
+  now: ClusterView,
+): string | null {
+  if (now.rows?.leader == null) return 'the other FEs showed no leader';
+
+  const livingKeys = (view: ClusterView) =>
+    new Set(allBackends(view).flatMap(({ key, row }) => (row?.alive === true ? key : [])));
+  const deadKeys = livingKeys(before)
+    .difference(livingKeys(now))
+    .difference(stoppedNodes(steps.flatMap(step => step.operations)));
+  return deadKeys.size === 0 ? null : `${abbreviateList([...deadKeys], 3)} failed`;
 }
 
 function describeFailedNodes(
