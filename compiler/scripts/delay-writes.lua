@@ -8,6 +8,8 @@
 -- WHAT is `tables` for new loads into these tables, `loads` for all new loads, and `writes` for everything that needs the leader.
 local FILE = os.getenv('CONFIG') .. '/delay'
 local PAUSE_MS = 100
+-- A killed run leaves its file behind. If END is further ahead than any run sets it, the clock has been set back since.
+local MOST_SECONDS = 60
 
 local NO_DELAY = { tables = {} }
 local delay, read_at = NO_DELAY, nil
@@ -23,7 +25,8 @@ local function read_delay()
   local tables = {}
   for line in file:lines() do tables[key_of(line)] = true end
   file:close()
-  return ends_at and os.time() < tonumber(ends_at) and { what = what, tables = tables } or NO_DELAY
+  local seconds_left = (tonumber(ends_at) or 0) - os.time()
+  return seconds_left > 0 and seconds_left <= MOST_SECONDS and { what = what, tables = tables } or NO_DELAY
 end
 
 -- Reading a file blocks the thread, so each thread does it at most ten times a second.

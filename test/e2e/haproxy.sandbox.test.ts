@@ -463,6 +463,9 @@ describe.skipIf(!canRun)('HAProxy, while a run changes the leader,', () => {
 
     await delay('loads');
     await exchange(old, insert);
+    // The file of a killed run, after the clock has been set back by an hour.
+    await delay('writes', [], 3600);
+    await exchange(old, insert);
 
     await delay('writes', [], 5);
     const inNewSession = (packet: Buffer) => () => exchange(sqlSession(), packet);

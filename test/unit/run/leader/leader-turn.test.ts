@@ -47,6 +47,7 @@ class Warehouse {
   readonly waitedMs: Record<string, number> = {};
   readonly operations: string[] = [];
   refusesTransfer = false;
+  hasOldProxies = false;
 
   constructor(writers: readonly Writer[]) {
     this.#states = writers.map(writer => ({ ...writer, beganAtMs: null as number | null }));
@@ -119,9 +120,14 @@ class Warehouse {
     failures: new Map(),
     set: async (_, delayed) => {
       this.advance();
-      this.#delayed = delayed;
+      if (this.hasOldProxies) this.delay.failures.set(OLD_LEADER, 'it is old');
+      else this.#delayed = delayed;
+      return !this.hasOldProxies;
     },
-    end: () => this.delay.set([], []),
+    end: async () => {
+      this.advance();
+      this.#delayed = [];
+    },
   };
 
   cluster(clock: Clock, deadFollower?: string): LeaderTurnOptions['cluster'] {
@@ -167,6 +173,8 @@ interface Circumstances {
   /** It dies after the gates of the step were checked. */
   readonly deadFollower?: string;
   readonly refusesTransfer?: boolean;
+  /** They have the files of 0.12.0, and delay nothing. */
+  readonly hasOldProxies?: boolean;
 }
 
 /** Restarts the leader as the deploy loop does. */
@@ -179,6 +187,7 @@ function restartLeader(
     run,
     deadFollower,
     refusesTransfer = false,
+    hasOldProxies = false,
   }: Circumstances = {},
 ) {
   const desired = { ...cluster(hosts, { version }), allow_outage: hosts.length < 3 };
@@ -194,7 +203,7 @@ function restartLeader(
 
   const clock = new Clock();
   return clock.rule(async () => {
-    const warehouse = Object.assign(new Warehouse(writers), { refusesTransfer });
+    const warehouse = Object.assign(new Warehouse(writers), { refusesTransfer, hasOldProxies });
     const { signal } = new AbortController();
     const leaderTurn = new LeaderTurn(
       {
@@ -332,6 +341,24 @@ describe('a change of the leader behind proxies', () => {
     const result = await restartLeader(BRIEF.slice(0, 1), { version, run });
     expect(result).toMatchObject({ code: 'E_SWAP', isDelaying: false });
     expect(result.waitedMs['clicks'] ?? 0).toBeLessThan(3 * SECOND);
+  });
+});
+
+describe('behind proxies that cannot delay writes', () => {
+  it('the run waits for a pause between brief loads, and names the proxies', async () => {
+    const { code, notes, minutes } = await restartLeader(BRIEF.slice(1, 2), {
+      hasOldProxies: true,
+    });
+    expect([code, minutes > 1]).toEqual([null, true]);
+    expect(notes).toContainEqual(expect.stringContaining(`the proxy on ${OLD_LEADER}`));
+  });
+
+  it('a run that never gets to the leader warns of no failed write', async () => {
+    const endless = { table: 'endless', lastsMs: 600 * MINUTE, beginsAtMs: -5 * MINUTE };
+    expect(await restartLeader([endless], { hasOldProxies: true })).toMatchObject({
+      code: 'E_JOBS_RUNNING',
+      notes: [],
+    });
   });
 });
 

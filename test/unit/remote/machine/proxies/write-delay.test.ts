@@ -40,7 +40,7 @@ it('a delay is renewed until its end, and no longer', async () => {
   onTestFinished(() => void vi.useRealTimers());
   const { host, folder } = machine('10.0.0.1');
   const delay = new ProxyWriteDelay({ exec });
-  await delay.set([host], 'writes');
+  expect(await delay.set([host], 'writes')).toBe(true);
 
   rmSync(join(folder, 'delay'));
   await vi.advanceTimersByTimeAsync(5000);
@@ -54,9 +54,25 @@ it('a delay is renewed until its end, and no longer', async () => {
 it('a proxy of an earlier version is named, and the others still delay', async () => {
   const [earlier, current] = [machine('10.0.0.1', 'global'), machine('10.0.0.2')];
   const delay = new ProxyWriteDelay({ exec });
-  await delay.set([earlier.host, current.host], 'loads');
+  expect(await delay.set([earlier.host, current.host], 'loads')).toBe(false);
 
   expect([...delay.failures]).toEqual([['10.0.0.1', expect.stringContaining('earlier version')]]);
   expect(readdirSync(current.folder)).toContain('delay');
   await delay.end();
+});
+
+it('a machine that has stopped answering prolongs no delay at the others', async () => {
+  const [silent, healthy] = [machine('10.0.0.1'), machine('10.0.0.2')];
+  const timeout = () => Promise.reject(new Error('no answer'));
+  const silence = vi.fn(() => new Promise<never>(() => undefined)).mockImplementationOnce(timeout);
+  const delay = new ProxyWriteDelay({
+    exec: (host, command) => (host === silent.host ? silence() : exec(host, command)),
+  });
+
+  await delay.set([silent.host, healthy.host], 'loads');
+  expect(await delay.set([silent.host, healthy.host], 'writes')).toBe(false);
+  expect(readFileSync(join(healthy.folder, 'delay'), 'utf8')).toMatch(/^\d+ writes\n$/);
+
+  await delay.end();
+  expect(readdirSync(healthy.folder)).toEqual(['haproxy.cfg']);
 });

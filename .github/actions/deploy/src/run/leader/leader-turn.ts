@@ -70,6 +70,7 @@ export class LeaderTurn {
   #loaders = new LongLoaders();
   #abandonTimer: NodeJS.Timeout | undefined;
   #runningOperations = 0;
+  #hasBegunChange = false;
   readonly #brokenWrites = new Map<string, OpenTransaction>();
 
   constructor(options: LeaderTurnOptions, world: World) {
@@ -79,7 +80,7 @@ export class LeaderTurn {
 
   /**
    * Delays the loads that would follow the longer ones of these. Call it repeatedly while the steps wait.
-   * @returns the open loads that no other will follow; null if no proxy will delay writes for these steps
+   * @returns the open loads that no other will follow; null unless every proxy will delay writes for these steps
    */
   async delayLoaders(
     steps: readonly Step[],
@@ -94,17 +95,15 @@ export class LeaderTurn {
     const lastLoads = await this.#loaders.update(openLoads, () =>
       cluster.tablesOfLoads(change.via),
     );
-    const { targets } = this.#loaders;
-    if (targets.length === 0) return lastLoads;
-
-    await delay.set(change.proxies, targets);
+    // Also without a target, this shows whether the proxies can delay writes.
+    const doAllObey = await delay.set(change.proxies, this.#loaders.targets);
     clearTimeout(this.#abandonTimer);
     this.#abandonTimer = setTimeout(() => {
       // A step may wait for the loads of a BE before it stops the leader.
       if (this.#runningOperations > 0) this.#abandonTimer?.refresh();
       else void this.endDelay();
     }, ABANDONED_MS).unref();
-    return lastLoads;
+    return doAllObey ? lastLoads : null;
   }
 
   /** Lets all writes go on. */
@@ -141,7 +140,7 @@ export class LeaderTurn {
   get notes(): string[] {
     const broken = [...this.#brokenWrites.values()];
     return [
-      ...[...this.#options.delay.failures].map(
+      ...[...(this.#hasBegunChange ? this.#options.delay.failures : [])].map(
         ([address, reason]) =>
           `Writes through the proxy on ${address} may have failed while the leader changed, because it could not delay them: ${reason}.`,
       ),
@@ -200,6 +199,7 @@ export class LeaderTurn {
       const heartbeats = await cluster.heartbeats(change.via);
       if (exit === null) await this.#confirm(change, operation, performance.now() - drainBeganAtMs);
 
+      this.#hasBegunChange = true;
       exit?.release();
       void running.start();
       await this.#awaitNextLeader(change, running, heartbeats);
@@ -266,6 +266,7 @@ export class LeaderTurn {
     await delay.set(proxies, 'loads');
     await awaitRunning(({ is_streamed }) => is_streamed === true);
 
+    if (this.#options.signal.aborted) return;
     await delay.set(proxies, 'writes');
     for (let look = 1; look <= MOST_LOOKS; look += 1)
       if ((await awaitRunning(() => true)) === 0 || !mayWait()) break;
