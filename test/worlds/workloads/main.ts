@@ -26,8 +26,10 @@ const player = await loadDayPlayer(values.version as OldRelease | undefined);
 /** @returns the number of offences */
 async function show(day: Day): Promise<number> {
   const trace = await player.playDay(day, 'with screens');
-  for (const { options, accepted, exitCode, screen } of trace.runs)
-    print(`=== A run with [${[...options, ...accepted]}] ends with ${exitCode}\n${screen}`);
+  for (const { options, accepted, exitCode, statementCount, screen } of trace.runs)
+    print(
+      `=== A run with [${[...options, ...accepted]}] ends with ${exitCode} after ${statementCount} statements\n${screen}`,
+    );
 
   const offences = judgeDay(trace);
   for (const { kind, why } of offences) print(`WRONG: ${kind}: ${why}`);

@@ -146,7 +146,7 @@ async function runOnce(
   };
 
   const beganMs = elapsedMs();
-  currentScene().waitsSinceMs = beganMs;
+  Object.assign(currentScene(), { waitsSinceMs: beganMs, statementCount: 0 });
   const report = await executeRun(
     runOptions(withConsents(declared, options as Consent[]), {
       parallelism: 32,
@@ -166,6 +166,7 @@ async function runOnce(
     options,
     accepted,
     exitCode: exitCodeOfReport(report),
+    statementCount: currentScene().statementCount,
     leavesDrain: report.outcome === 'draining',
     complaint: problem ? `${problem.code} ${problem.message}` : (error?.message ?? ''),
     firstWay: remedies === undefined ? null : readWay(remedies),
@@ -234,7 +235,14 @@ export async function playDay(day: Day, screens: Screens = 'quiet'): Promise<Tra
   const { site: first, removedHosts } = beginningOf(day);
   const { result: runs, site } = await atSite(first, () => {
     const warehouse = new Warehouse(day);
-    beginScene({ warehouse, removedHosts, stopsMs: [], polls: day.polls, waitsSinceMs: 0 });
+    beginScene({
+      warehouse,
+      removedHosts,
+      stopsMs: [],
+      statementCount: 0,
+      polls: day.polls,
+      waitsSinceMs: 0,
+    });
     return operate(day, screens);
   });
   const unknown = unknownStatements.splice(0);

@@ -18,6 +18,7 @@ interface Scene {
   /** The machines that the change takes out of cluster.yaml. */
   readonly removedHosts: readonly CompiledHost[];
   readonly stopsMs: number[];
+  statementCount: number;
   readonly polls: Day['polls'];
   /** When the last operation on a machine has ended, or the run has begun. */
   waitsSinceMs: number;

@@ -43,6 +43,7 @@ export interface Run {
   /** `accept_warnings` */
   readonly accepted: readonly string[];
   readonly exitCode: number;
+  readonly statementCount: number;
   /** It has said that StarRocks still moves tablets. */
   readonly leavesDrain: boolean;
   /** Its first problem, as code and message; '' without one. */

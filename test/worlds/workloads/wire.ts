@@ -44,6 +44,7 @@ export async function connectSql(connect: () => Promise<Duplex>): Promise<SqlCon
 
   const query = async (statement: string) => {
     pass(STATEMENT_MS);
+    currentScene().statementCount += 1;
     await connection.ping?.();
     return answerBesideJobs(session, statement);
   };
