@@ -76,6 +76,14 @@ it.each(HARD_DAYS)('a change finishes and breaks no job if %s', async (_name, ha
   expect(await offencesOf(player, hardDay)).toEqual([]);
 });
 
+it('a patch upgrade of six nodes beside steady INSERTs sends at most 125 statements for each', async () => {
+  const inserts: Job = { kind: 'insert', table: 'orders', firstAt: -5, lasts: 0.1, pause: 0.2 };
+  const { runs } = await player.playDay({ ...IDLE_DAY, change: 'upgrade', jobs: [inserts] });
+
+  expect(runs.map(({ exitCode }) => exitCode)).toEqual([0]);
+  expect(runs[0]?.statementCount).toBeLessThanOrEqual(6 * 125);
+});
+
 describe.skipIf(!hasRelease('0.12.0'))('on the code of 0.12.0, the judge objects', () => {
   let oldPlayer: DayPlayer;
   beforeAll(async () => {
@@ -94,6 +102,7 @@ describe('the judge of workloads', () => {
     options: [],
     accepted: [],
     exitCode: 0,
+    statementCount: 0,
     leavesDrain: false,
     complaint: '',
     firstWay: null,

@@ -172,7 +172,7 @@ async function feBehindProxy(): Promise<FakeFe> {
   return fe;
 }
 
-it('while the run only waits, most new connections through the proxies send no statement', async () => {
+it('also while a node stops, most new connections through the proxies send no statement', async () => {
   const fe = await fakeFe(answers);
   onTestFinished(() => fe.close());
   let connections = 0;
@@ -189,8 +189,9 @@ it('while the run only waits, most new connections through the proxies send no s
     proxies: [{ connect }],
   });
 
+  work = () => expect.poll(() => connections, { timeout: 30_000 }).toBeGreaterThanOrEqual(7);
+
   await restart('starrocks-be');
-  await becomes(() => connections, 4);
   expect([fe.statements, probes.end()?.connections?.failed]).toEqual([['SELECT 1'], 0]);
 });
 

@@ -36,6 +36,7 @@ import {
 import { omitSideEffectsOfUnreachableHosts } from './machines/unreached-problems.ts';
 import {
   everythingAfter,
+  mayFollowFromPoll,
   onlyTogglesRepair,
   PollSchedule,
   scopeAfterSteps,
@@ -107,7 +108,7 @@ class ConvergeLoop {
   /** The same for the latest wave that has stopped a node. */
   #restartWaveAt: number | null = null;
   #world: World;
-  /** Whether the last observation covered everything. A partial one may only switch tablet repair. */
+  /** Whether the last observation covered everything. A partial one permits only the steps of `mayFollowFromPoll`. */
   #isWorldFullyObserved = true;
   /** When the last observation ended that was no poll. */
   #askedEverythingAtMs = Number.NEGATIVE_INFINITY;
@@ -157,7 +158,7 @@ class ConvergeLoop {
 
     if (decision.kind === 'wait') return this.#wait(decision, view);
 
-    if (!this.#isWorldFullyObserved && !onlyTogglesRepair(decision)) {
+    if (!this.#isWorldFullyObserved && !mayFollowFromPoll(decision)) {
       if (!signal.aborted && restsOnReplicas(view)) return this.#readReplicas();
 
       this.#options.onProgress({ host: null, service: null, activity: null });

@@ -39,7 +39,7 @@ interface ProbesOptions extends FrontendConnectionSettings {
  * in an audit log.
  */
 const CALM_INTERVAL_MS = 2000;
-/** The interval while the run only waits. */
+/** The interval while the run only waits, and always that of the queries through a proxy. */
 const QUIET_INTERVAL_MS = 8000;
 /** The interval while the run stops or replaces the leader. */
 const WATCHFUL_INTERVAL_MS = 500;
@@ -67,6 +67,7 @@ export class ClientProbes {
   #leaderAddress: string;
   readonly #frontends: readonly ProbedFrontend[];
   readonly #calmIntervalMs: number;
+  readonly #quietIntervalMs: number;
   #turn = 0;
   #lastProbeAtMs = Number.NEGATIVE_INFINITY;
   /** Whether the leader has answered since the last regular probe began. */
@@ -87,6 +88,7 @@ export class ClientProbes {
     this.#leaderAddress = options.leaderAddress;
     this.#options = options;
     this.#calmIntervalMs = options.calmIntervalMs ?? CALM_INTERVAL_MS;
+    this.#quietIntervalMs = options.calmIntervalMs ?? QUIET_INTERVAL_MS;
 
     this.#frontends = options.frontends.map(fe => ({
       read: new ProbeClient('read', fe, options),
@@ -178,7 +180,7 @@ export class ClientProbes {
   #intervalMs(now: number): number {
     const calmMs = this.#calmIntervalMs;
     const isNearStop = this.#runningStops > 0 || now - this.#lastStopEndedAtMs <= 2 * calmMs;
-    return isNearStop ? calmMs : (this.#options.calmIntervalMs ?? QUIET_INTERVAL_MS);
+    return isNearStop ? calmMs : this.#quietIntervalMs;
   }
 
   #startMeasuring(): InterruptionMeter {
@@ -213,7 +215,7 @@ export class ClientProbes {
 
   async #connectThroughProxy(meter: InterruptionMeter): Promise<void> {
     const beginMs = performance.now();
-    const isQueryDue = beginMs - this.#lastProxyQueryAtMs >= this.#intervalMs(beginMs);
+    const isQueryDue = beginMs - this.#lastProxyQueryAtMs >= this.#quietIntervalMs;
     if (isQueryDue) this.#lastProxyQueryAtMs = beginMs;
 
     const error = await tryAsNewClient(this.#options, isQueryDue ? 'query' : 'ping');

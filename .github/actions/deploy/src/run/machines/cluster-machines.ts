@@ -376,7 +376,7 @@ export class ClusterMachines implements FleetOperations {
     then: 'more' | 'observe',
     onProgress?: (progress: string) => void,
   ): Promise<void> {
-    const freshRows = this.#takeFreshRows();
+    const freshRows = this.#takeFreshRows(operation);
     if (operation.kind === 'sql') {
       await this.#confirmCluster();
       return this.#applyStatement(operation.statement, freshRows, onProgress);
@@ -405,11 +405,11 @@ export class ClusterMachines implements FleetOperations {
     if (this.lockedHosts.has(operation.host) && !this.notes.includes(note)) this.notes.push(note);
   }
 
-  /** Returns the rows of the last observation if they are fresh, and only for the first operation after it. */
-  #takeFreshRows(): World['cluster'] {
+  /** Returns the rows of the last observation if they are fresh, and no operation since may have changed them. */
+  #takeFreshRows(operation: Operation): World['cluster'] {
     const isFresh =
       this.#rowsReadAtMs !== null && performance.now() - this.#rowsReadAtMs <= FRESH_MS;
-    this.#rowsReadAtMs = null;
+    if (!keepsRows(operation)) this.#rowsReadAtMs = null;
     return (isFresh && this.#lastObserved?.cluster) || NOT_READ;
   }
 
@@ -549,6 +549,12 @@ export class ClusterMachines implements FleetOperations {
     this.connections.close();
   }
 }
+
+/** These operations come right before others, and change no row of SHOW FRONTENDS or SHOW BACKENDS. */
+const keepsRows = (operation: Operation): boolean =>
+  operation.kind === 'sql'
+    ? ['addToBlacklist', 'removeFromBlacklist', 'setSwitches'].includes(operation.statement.kind)
+    : operation.kind === 'writeBlacklisted';
 
 /**
  * Leaves out the probes that cost statements. Under a leader, the rows tell a wait all that it needs to know about an FE that

@@ -78,6 +78,13 @@ export class PollSchedule {
 export const onlyTogglesRepair = (decision: PlannerDecision): boolean =>
   decision.kind === 'wave' && decision.steps.every(({ action }) => action === 'hold');
 
+const onlyReadmits = (steps: readonly Step[]): boolean =>
+  steps.every(({ action }) => action === 'readmit');
+
+/** Whether a poll is reason enough for the decision. The poll that ends the wait for a BE has asked that BE and the leader. */
+export const mayFollowFromPoll = (decision: PlannerDecision): boolean =>
+  onlyTogglesRepair(decision) || (decision.kind === 'wave' && onlyReadmits(decision.steps));
+
 const hostsOf = (steps: readonly Step[]): string[] =>
   steps.flatMap(
     ({ host, operations }) =>
@@ -101,6 +108,9 @@ export function scopeAfterSteps(steps: readonly Step[]): ObservationScope {
   const operations = steps.flatMap(step => step.operations);
   if (operations.every(changesOnlySettings))
     return { machines: hostsOf(steps), probedHosts: [], replicas: 'keep', poll: ['settings'] };
+
+  // The next gate asks for everything, together with the replicas.
+  if (onlyReadmits(steps)) return { ...everythingAfter(steps), poll: [] };
 
   if (steps.some(({ action }) => action === 'replicate'))
     return { ...everythingAfter(steps), replicas: 'read', hasRaisedReplicas: true };
