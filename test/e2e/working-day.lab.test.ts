@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Advice } from '#compiler/base/way-out.ts';
+import { FIRST_RELEASE_BY_FEATURE, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
 import { type BackupBucket, startBackupBucket } from '../lab/backup-bucket.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
@@ -20,13 +21,15 @@ import { type JobName, type Round, WorkingJobs } from './working-jobs.ts';
 
 const [version, next] = storyReleases();
 
-/** The leader's process takes the open work of these jobs with it, so they may have to repeat a round at that moment. */
+/**
+ * These jobs may have to repeat a round when the leader stops. The Flink loaders go past the proxies, a run waits for no DDL
+ * of dbt, and a leader without a graceful exit cuts its own sessions off.
+ */
 const BROKEN_BY_THE_LEADER: readonly JobName[] = [
   'flink_a',
   'flink_b',
-  'stream_loads',
-  'inserts',
   'dbt',
+  ...(isAtLeast(version, FIRST_RELEASE_BY_FEATURE.leaderDrains) ? [] : ['inserts' as const]),
 ];
 
 /** The first three machines have an FE and a BE, the first two a proxy, and the fourth gets a BE. */
