@@ -28,6 +28,8 @@ interface Circumstances {
   readonly host?: string;
   /** How long apt blocks the reboot. */
   readonly inhibitedMs?: number;
+  /** How long each observation takes. */
+  readonly readingMs?: number;
   readonly backup?: readonly [fromMs: number, toMs: number];
   readonly worldAt?: (world: World, elapsedMs: number) => World;
 }
@@ -37,6 +39,7 @@ async function reboot({
   desired = cluster([{}, {}, {}]),
   host = FOLLOWER,
   inhibitedMs = 0,
+  readingMs = 0,
   backup: [fromMs, toMs] = [0, 0],
   worldAt = world => world,
 }: Circumstances) {
@@ -55,7 +58,10 @@ async function reboot({
   const changes: string[] = [];
   const fleet = {
     lockedHosts: new Set(Object.keys(world.hosts)),
-    observe: async () => worldAt(world, elapsedMs()),
+    observe: async () => {
+      clock.pass(readingMs);
+      return worldAt(world, elapsedMs());
+    },
     run: async (operation: Operation) => {
       if (operation.kind === 'awaitInhibitors') clock.pass(inhibitedMs);
       const stopped = serviceStoppedBy(operation);
@@ -147,6 +153,14 @@ describe('after apt has blocked a reboot for minutes', () => {
     expect(
       await reboot({ desired, host: LEADER, inhibitedMs, backup: [MINUTE, 12 * MINUTE] }),
     ).toEqual([[], ['stop starrocks-be at 12', 'stop starrocks-fe at 12']]);
+  });
+
+  it('no node stops under a backup that has begun while the replicas were read again', async () => {
+    const backup = [inhibitedMs + 5 * SECOND, 12 * MINUTE] as const;
+    expect(await reboot({ inhibitedMs, readingMs: 10 * SECOND, backup })).toEqual([
+      [],
+      ['stop starrocks-fe at 12', 'stop starrocks-be at 12'],
+    ]);
   });
 
   it('a follower without a BE waits for no backup', async () => {

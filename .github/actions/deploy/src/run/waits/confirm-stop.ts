@@ -21,7 +21,7 @@ import {
   tablesOfGroups,
 } from '../../planner/world/replicas/replica-map.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
-import type { FleetOperations, ObservationScope } from '../converge-types.ts';
+import { type FleetOperations, FRESH_MS, type ObservationScope } from '../converge-types.ts';
 import { backendsAtReplicaGate, type RunningJobWaiter } from './job-waits.ts';
 import type { StopInStep } from './stops-to-confirm.ts';
 
@@ -62,6 +62,7 @@ async function confirmFirstStop(
     const waited = await jobWaiter.waitInStep(steps, view);
     if (waited === true) continue;
     if (waited !== false) return waited;
+    const jobsReadAtMs = performance.now();
 
     const world = await fleet.observe(view.world, {
       ...ROWS,
@@ -70,10 +71,15 @@ async function confirmFirstStop(
     const now = buildView({ ...view, world });
     const failedNodes = describeFailedNodes(steps, view, now);
     if (failedNodes !== null) return changedClusterProblem(failedNodes);
-    if (!needsReplicas) return null;
 
-    const lostReplicas = describeLostReplicas(steps, view, now);
-    if (lostReplicas === null) return refuseNewOutage(view, now);
+    const lostReplicas = needsReplicas ? describeLostReplicas(steps, view, now) : null;
+    if (lostReplicas === null) {
+      // A job may have begun while a large catalog was read.
+      const areJobsOld = performance.now() - jobsReadAtMs > FRESH_MS;
+      const waitedAgain = areJobsOld && (await jobWaiter.waitInStep(steps, view));
+      if (waitedAgain === true) continue;
+      return waitedAgain || (needsReplicas ? refuseNewOutage(view, now) : null);
+    }
 
     lagsSinceMs ??= performance.now();
     if (performance.now() - lagsSinceMs >= LATE_REPLICA.limitMs)
