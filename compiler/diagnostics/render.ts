@@ -31,14 +31,14 @@ export function renderForTerminal(
   text: string,
   colour: ColourMode,
 ): string {
+  if (diagnostics.length === 0) return '';
+
   const paint: Paint = (name, plain) => styledText(colour, STYLES[name], plain);
   const lines = text.replace(/^\ufeff/, '').split(/\r?\n/);
   const lineAt = maskSecrets(lines, diagnostics);
 
   const blocks = diagnostics.map(diagnostic => diagnosticBlock(diagnostic, lineAt, paint));
-  return [...blocks, ...summary(diagnostics)]
-    .join('\n\n')
-    .concat(diagnostics.length > 0 ? '\n' : '');
+  return `${[...blocks, ...summary(diagnostics)].join('\n\n')}\n`;
 }
 
 function diagnosticBlock(diagnostic: Diagnostic, lineAt: MaskedLineReader, paint: Paint): string {

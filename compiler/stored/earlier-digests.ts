@@ -191,12 +191,15 @@ export function withoutConfinement(json: string): string {
 
 /** Returns the hash of a mounted file, which becomes part of the digest of each service that mounts the file. */
 export function mountedFileDigest(path: string, text: string): string {
+  const digestOfV020 = CHANGED_SCRIPTS[path];
+  if (digestOfV020 !== undefined) return digestOfV020;
+
   const code = linesWithoutCommentsOrBlanks(text).join('\n');
-  const keptDigest =
-    CHANGED_SCRIPTS[path] ?? WHOLE_TEXTS[sha256(code)] ?? LATER_SCRIPTS[sha256(code)];
+  const codeDigest = sha256(code);
+  const keptDigest = WHOLE_TEXTS[codeDigest] ?? LATER_SCRIPTS[codeDigest];
   if (keptDigest !== undefined) return keptDigest;
 
-  if (path.startsWith('run/')) return sha256(code);
+  if (path.startsWith('run/')) return codeDigest;
   if (path.startsWith('conf/grafana/datasources/')) return sha256(`${COMPILED}\n${code}\n`);
 
   const oldText = text.replace(

@@ -93,7 +93,7 @@ Rare options of several commands:
 const everydayOptions = (command: Command): Option[] =>
   new Help().visibleOptions(command).filter(option => !RARE_OPTIONS.has(option.name()));
 
-const WHERE_THE_MANUAL_IS = `
+const whereTheManualIs = (): string => `
 The manual is in your cluster's repository, where \`init\` puts it:
   ${MANUAL_INDEX_PATH}
   ${ON_CALL_PAGE} (what to do about an alert)`;
@@ -110,7 +110,7 @@ export function programOf(definitions: readonly CommandDefinition[]): Command {
     .showHelpAfterError('(see --help)')
     .configureHelp({ visibleOptions: everydayOptions })
     .addHelpText('after', RARE_OPTIONS_HELP)
-    .addHelpText('afterAll', WHERE_THE_MANUAL_IS)
+    .addHelpText('afterAll', whereTheManualIs)
     .configureOutput({ outputError: (text, write) => printUsageError(text, program, write) })
     .helpCommand('help [command]', 'the options of a command');
 

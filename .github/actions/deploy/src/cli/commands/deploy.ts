@@ -181,9 +181,8 @@ async function shouldCompile(cluster: string, generated: string): Promise<boolea
   }
 }
 
-const MACHINE_REFUSAL_CODES: ReadonlySet<unknown> = new Set(
-  MACHINE_CONDITIONS.map(({ refusalCode }) => refusalCode),
-);
+const isMachineRefusal = (code: string): boolean =>
+  MACHINE_CONDITIONS.some(({ refusalCode }) => refusalCode === code);
 
 /** Steps that bring the first node of the cluster to a machine. */
 const FIRST_NODE_ACTIONS: ReadonlySet<string> = new Set(['found', 'join', 'add']);
@@ -197,7 +196,7 @@ function machinesToPrepare({
   frontends,
 }: RunReport): string[] {
   const refusedHosts = [...problems, ...waiting].flatMap(({ code, host }) =>
-    MACHINE_REFUSAL_CODES.has(code) && host ? [host] : [],
+    isMachineRefusal(code) && host ? [host] : [],
   );
   const steps = waves.flatMap(wave => wave.steps);
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { quoteCommand } from '#compiler/base/command-text.ts';
 import { type ClusterLocation, findClusters } from '#compiler/command/find-clusters.ts';
-import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
+import { jsonField, parseJson, readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { MINUTES_PER_DAY } from '#compiler/contract/restart-window.ts';
 import {
   minutesBetweenScheduledRuns,
@@ -43,8 +43,10 @@ interface CronLine {
 export function compiledWindowOf({
   generatedFolder,
 }: Pick<ClusterLocation, 'generatedFolder'>): string | undefined {
-  const text = readBytesIfExists(join(generatedFolder, 'cluster.json'))?.toString();
-  return text === undefined ? undefined : readClusterJson(text).cluster?.restart_window;
+  const text = readBytesIfExists(join(generatedFolder, 'cluster.json'))?.toString() ?? '';
+  // Every compile asks, and need not validate a file without a window.
+  const hasWindow = jsonField(parseJson(text), 'restart_window') !== undefined;
+  return hasWindow ? readClusterJson(text).cluster?.restart_window : undefined;
 }
 
 /** Returns minutes of the week in UTC, for each offset that the time zone has in the coming year; [] for a freeze. */
