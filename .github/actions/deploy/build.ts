@@ -10,6 +10,7 @@ import standalone from 'ajv/dist/standalone/index.js';
 import { build, type Plugin, transform } from 'esbuild';
 import { CLUSTER_SCHEMAS } from '#compiler/schema/cluster-validators.ts';
 import { newSchemaCompiler } from '#compiler/schema/compile-schema.ts';
+import { VERSION } from '#deploy/base/version.ts';
 import { sealProgram } from '#deploy/features/install/sealed-program.ts';
 
 const here = dirname(fileURLToPath(import.meta.url));
@@ -205,7 +206,8 @@ async function launcherCode(code: string): Promise<string> {
     target: 'node12',
     format: 'cjs',
     define: { FIXED_OUTPUTS: JSON.stringify(fixedOutputsOf(code)) },
-    banner: { js: '#!/usr/bin/env node' },
+    // Each command looks for this line in the program of its repository.
+    banner: { js: `#!/usr/bin/env node\n// VERSION = "${VERSION}"` },
     write: false,
     logLevel: 'warning',
   });

@@ -21,7 +21,7 @@ afterEach(() => rmSync(home, { recursive: true }));
 
 function repositoryWith(version: string): void {
   for (const [path, text] of [
-    [PROGRAM_PATH, `var VERSION="${version}";`],
+    [PROGRAM_PATH, `${'// code\n'.repeat(100)}var VERSION="${version}";`],
     ['.github/actions/deploy/action.yml', ''],
     [
       'cluster.yaml',

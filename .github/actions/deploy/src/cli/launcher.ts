@@ -100,7 +100,7 @@ process.on('uncaughtException', error =>
   exitWith(process.getBuiltinModule('node:util').inspect(error)),
 );
 const warning = program?.isIntact === true ? null : watchChangedProgram(program?.checksum);
-if (!program?.code) throw new Error('the line with the program is missing');
+if (program === null) throw new Error('the line with the program is missing');
 
 if (warning === null && fixedOutput !== undefined && (process.stdout.columns || 80) >= 80) {
   // A reader such as `head` may have gone.

@@ -1,4 +1,5 @@
 /** An installed command may be older or newer than the program in a repository, which GitHub and the npm scripts run. */
+import { closeSync, openSync, readFileSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { npmCommand, npmCommandWithCluster, quoteCommand } from '#compiler/base/command-text.ts';
@@ -8,7 +9,6 @@ import { VERSION } from '../base/version.ts';
 import { PROGRAM_PATH } from '../features/install/program-files.ts';
 import { isNewerProgramVersion } from '../features/install/program-version.ts';
 import { versionClaimedBy } from '../features/install/published-program.ts';
-import { readBytesIfExists } from '../features/install/read-if-exists.ts';
 import { askYesNo, canPromptUser } from './ask.ts';
 import type { CommandDefinition } from './command.ts';
 import { printNotice } from './output.ts';
@@ -45,6 +45,20 @@ export async function checkVersionForCommand(
   );
 }
 
+/** A program states its version in its second line. Those before 0.13.0 have it somewhere in their megabytes of code. */
+function versionOfProgramFile(path: string): string | null {
+  if (statSync(path, { throwIfNoEntry: false }) === undefined) return null;
+
+  const firstLines = Buffer.alloc(100);
+  const descriptor = openSync(path, 'r');
+  try {
+    readSync(descriptor, firstLines);
+  } finally {
+    closeSync(descriptor);
+  }
+  return versionClaimedBy(firstLines) ?? versionClaimedBy(readFileSync(path));
+}
+
 /**
  * Warns if the repository in `top` has another version of this program. Before a change, a newer command asks the
  * person, and an older one refuses: it may not know the repository's files, or those on the machines.
@@ -54,8 +68,7 @@ export async function checkRepositoryVersion(
   top: string,
   { npmCall, onlyReads, yes }: VersionedRun,
 ): Promise<void> {
-  const program = readBytesIfExists(join(top, PROGRAM_PATH));
-  const repositoryVersion = program && versionClaimedBy(program);
+  const repositoryVersion = versionOfProgramFile(join(top, PROGRAM_PATH));
   if (repositoryVersion === null || repositoryVersion === VERSION) return;
 
   const isOlder = isNewerProgramVersion(repositoryVersion, VERSION);

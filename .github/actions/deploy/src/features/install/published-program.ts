@@ -14,7 +14,6 @@ const PROGRAM_ASSET = 'starrocks-ha.cjs';
 
 /** Returns the version that a bundle claims to be; null if it names none. */
 export function versionClaimedBy(program: Buffer): string | null {
-  // Every command asks, and the whole program as text would cost a fifth of Node's own start.
   for (let at = program.indexOf('VERSION'); at !== -1; at = program.indexOf('VERSION', at + 1)) {
     const around = program.toString('latin1', Math.max(0, at - 1), at + 32);
     const version = /^\W?VERSION ?= ?"(\d+\.\d+\.\d+)"/.exec(around)?.[1];

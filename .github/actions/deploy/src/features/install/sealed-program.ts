@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 
 const START_OF_LINE = '\n// program ';
 const CHECKSUM_LENGTH = 64;
+const SPACE = 0x20;
 
 const checksumOf = (code: string | Buffer): string =>
   createHash('sha256').update(code).digest('hex');
@@ -28,9 +29,17 @@ export function unsealProgram(file: Buffer): UnsealedProgram | null {
   if (lineStart === -1) return null;
 
   const start = lineStart + START_OF_LINE.length + CHECKSUM_LENGTH + 1;
-  const end = file.indexOf('\n', start);
-  const code = file.toString('latin1', start, end === -1 ? file.length : end).trimEnd();
+  const lineEnd = file.indexOf('\n', start);
+  const line = file.subarray(start, lineEnd === -1 ? file.length : lineEnd);
+  const code = line.subarray(0, line.findLastIndex(byte => byte > SPACE) + 1);
   const checksum = file.toString('latin1', lineStart + START_OF_LINE.length, start - 1);
-  const isIntact = checksum === checksumOf(file.subarray(start, start + code.length));
-  return { launcher: file.toString('utf8', 0, lineStart), code, checksum, isIntact };
+  return {
+    launcher: file.toString('utf8', 0, lineStart),
+    // The text is a copy of megabytes, and `--version` does not need it.
+    get code() {
+      return code.toString('latin1');
+    },
+    checksum,
+    isIntact: checksum === checksumOf(code),
+  };
 }
