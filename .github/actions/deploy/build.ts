@@ -47,26 +47,50 @@ const unused: Plugin = {
 const LATE_IMPORT = join(here, 'src/base/late-import.ts');
 
 /** These files load the others. */
-const LOADS_EARLY = /[\\/]base[\\/](late-import|command-text|shell-words)\.ts$/;
+const LOADS_EARLY = /[\\/](late-import|command-text|shell-words)\.ts$/;
 
+/** esbuild's helper functions, and the exports that it defines with them. */
 const ESBUILD_EXPORTS =
-  /^var stdin_exports = \{\};\n(?:__export\(stdin_exports, \{(.*?)\}\);\n)?module\.exports = .*?;\n/ms;
+  /^.*?\nvar stdin_exports = \{\};\n(?:__export\(stdin_exports, \{(.*?)\}\);\n)?module\.exports = .*?;\n/s;
+
+const ESBUILD_IMPORT = /^var (import_\w+) = (__toESM\()?require\(("[^"]+")\).*;$/gm;
 
 /**
- * Turns a source file into a CommonJS module that runs each of its imports at the first use. esbuild would otherwise lift
- * the functions of all files into one scope, and Node would create them all at every start.
+ * Turns a source file into a module with one export: the function `$`, which runs the file at its first call and returns
+ * the file's exports. esbuild would otherwise lift the functions of all files into one scope, and Node would create them
+ * all at every start.
  */
 async function asLateModule(source: string): Promise<string> {
   const { code } = await transform(source, { loader: 'ts', format: 'cjs' });
+  if (/\bimport\("/.test(code)) throw new Error('Use no import(): all modules load late anyway.');
+
+  const imports: string[] = [];
+  const lateNames = new Set<string>();
+  const statements = code.replace(ESBUILD_IMPORT, (_, name, isDefault, specifier) => {
+    const path: string = JSON.parse(specifier);
+    if (LOADS_EARLY.test(path)) {
+      imports.push(`import * as ${name} from ${specifier};`);
+      return '';
+    }
+
+    lateNames.add(name);
+    if (!path.endsWith('.ts')) {
+      const value = isDefault ? `({ default: require(${specifier}) })` : `require(${specifier})`;
+      return `var ${name} = lateImport(() => ${value});`;
+    }
+
+    imports.push(`import { $ as ${name} } from ${specifier};`);
+    // A file imports a module without a name for its effect.
+    return code.includes(`${name}.`) ? '' : `${name}();`;
+  });
 
   // Plain values are faster than esbuild's getters. The linter refuses what would need these: cycles and `import *`.
   const exported = ESBUILD_EXPORTS.exec(code)?.[1]?.replaceAll('() => ', '') ?? '';
-  return `${code.replace(ESBUILD_EXPORTS, '')}module.exports = {${exported}};`
-    .replace(/^(var import_\w+ = )__toESM\((require\(.*?\)).*;$/gm, '$1({ default: $2 });')
-    .replace(/^var (import_\w+) = (.*require\(.*);$/gm, (line, name, load) =>
-      // A file imports a module without a name for its effect.
-      code.includes(`${name}.`) ? `var ${name} = lateImport(() => ${load});` : line,
-    );
+  const body = `${statements.replace(ESBUILD_EXPORTS, '')}return {${exported}};`.replace(
+    /\bimport_\w+(?=\.)/g,
+    name => (lateNames.has(name) ? `(${name}())` : name),
+  );
+  return `${imports.join('')}export const $ = lateImport(() => {${body}});`;
 }
 
 /**
@@ -76,11 +100,8 @@ async function asLateModule(source: string): Promise<string> {
 const lateImports: Plugin = {
   name: 'late',
   setup({ onResolve, onLoad, resolve }) {
-    // esbuild's own search would take our files for ES modules, and miss packages that `require` cannot load.
-    onResolve({ filter: /^\..*\.ts$/ }, ({ path, resolveDir }) => ({
-      path: join(resolveDir, path),
-    }));
-    onResolve({ filter: /^#.*\.ts$|^@actions\// }, async ({ path, kind }) =>
+    // esbuild's own search would miss packages that `require` cannot load.
+    onResolve({ filter: /^@actions\// }, async ({ path, kind }) =>
       kind === 'require-call'
         ? { path: (await resolve(path, { kind: 'import-statement', resolveDir: root })).path }
         : null,
@@ -97,10 +118,12 @@ const lateImports: Plugin = {
 const compiledValidators: Plugin = {
   name: 'validators',
   setup({ onLoad, onResolve }) {
-    onLoad({ filter: /\/compiler\/schema\/cluster-validators\.ts$/ }, () => ({
-      contents: Object.keys(CLUSTER_SCHEMAS)
-        .map(name => `export const ${name} = () => require('validator:${name}');`)
-        .join('\n'),
+    onLoad({ filter: /\/compiler\/schema\/cluster-validators\.ts$/ }, async () => ({
+      contents: await asLateModule(
+        Object.keys(CLUSTER_SCHEMAS)
+          .map(name => `export const ${name} = () => require('validator:${name}');`)
+          .join('\n'),
+      ),
     }));
     onResolve({ filter: /^validator:/ }, ({ path }) => ({
       path: path.replace(/.*:/, ''),
@@ -165,7 +188,7 @@ async function licence(folder: string): Promise<string> {
 const bundled = (outfile: string, licences: string | null) =>
   build({
     absWorkingDir: root,
-    entryPoints: ['.github/actions/deploy/src/main.ts'],
+    stdin: { contents: "import { $ } from './src/main.ts'; $();", resolveDir: here },
     outfile,
     bundle: true,
     platform: 'node',

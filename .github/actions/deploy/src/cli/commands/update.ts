@@ -15,6 +15,7 @@ import { releaseFilesForUpdate } from '../../features/install/running-program.ts
 import { confirmFileWrites } from '../ask.ts';
 import type { CommandDefinition } from '../command.ts';
 import { printLine } from '../output.ts';
+import { updateOverview } from '../update-overview.ts';
 
 export const UPDATE_COMMAND: CommandDefinition = {
   name: 'update',
@@ -81,8 +82,6 @@ async function update(source: string, options: UpdateOptions): Promise<number> {
     return 0;
   }
 
-  // No other command needs the Markdown parser.
-  const { updateOverview } = await import('../update-overview.ts');
   printLine(updateOverview(prepared, options.dryRun === true ? 'all changes' : 'warnings'));
   if (options.dryRun === true) return 2;
   if (!(await confirmFileWrites(options, 'Update?'))) return 1;
