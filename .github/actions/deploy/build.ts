@@ -215,7 +215,11 @@ const fixedOutputsOf = (code: string): Record<string, string> =>
   Object.fromEntries(
     ['--version', '--help'].map(word => [
       word,
-      execFileSync(process.execPath, ['-', word], { input: code, env: {}, encoding: 'utf8' }),
+      execFileSync(process.execPath, ['-', word], {
+        input: `const loadedModules = { count: 0 };${code}`,
+        env: {},
+        encoding: 'utf8',
+      }),
     ]),
   );
 
@@ -256,7 +260,7 @@ export async function bundle(folder: string): Promise<void> {
   await mkdir(folder, { recursive: true });
   const statements = asAscii(outputFiles.map(({ text }) => text.trimEnd()).join(''));
   // The launcher would have to copy the whole code to wrap it.
-  const code = `(function(require,__filename,__dirname){${statements}})`;
+  const code = `(function(require,__filename,__dirname,loadedModules){${statements}})`;
   await writeFile(outfile, sealProgram(asAscii(await launcherCode(statements)), code), {
     mode: 0o755,
   });

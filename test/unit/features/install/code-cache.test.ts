@@ -110,6 +110,26 @@ it('an entry that is cut off is written again', () => {
   expect([run('good'), statSync(onlyEntry()).size]).toEqual(['good', size]);
 });
 
+it('a call that gets further than the cached one replaces its entry, and no other call does', () => {
+  const entryAfter = (...words: string[]) => {
+    spawnSync(process.execPath, [...program(), 'compile', ...words], {
+      cwd: home,
+      env: { HOME: home },
+    });
+    const { ino, size } = statSync(onlyEntry());
+    return { ino, size };
+  };
+  writeFileSync(
+    join(home, 'cluster.yaml'),
+    'cluster: shop\nstarrocks: { version: 4.1.8 }\nmaster_host: 192.0.2.1\nhosts: [192.0.2.1]\n',
+  );
+
+  const afterMistake = entryAfter('--chekc');
+  const afterCompile = entryAfter('--check');
+  expect(afterCompile.size).toBeGreaterThan(afterMistake.size * 1.5);
+  expect([entryAfter('--check'), entryAfter('--chekc')]).toEqual([afterCompile, afterCompile]);
+});
+
 it.each<[string, () => object]>([
   ['without a home', () => ({ HOME: '' })],
   ['in a home that does not exist', () => ({ HOME: join(home, 'gone') })],

@@ -82,10 +82,13 @@ function refuseOldNode(command: string | undefined): void {
   exitWith(`starrocks-ha needs Node 26 or newer, but this is Node ${process.versions.node}.`);
 }
 
+const loadedModules = { count: 0 };
+
 /** A changed program is not cached, because its checksum names other code. */
 function compileProgram({ code, checksum, isIntact }: UnsealedProgram, command = ''): Script {
+  const name = `${checksum}-${/^[a-z]{0,20}/.exec(command)?.[0]}`;
   return isIntact
-    ? compileWithCache(code, __filename, `${checksum}-${/^[a-z]{0,20}/.exec(command)?.[0]}`)
+    ? compileWithCache(code, __filename, name, () => loadedModules.count)
     : new Script(code, { filename: __filename });
 }
 
@@ -108,5 +111,5 @@ if (warning === null && fixedOutput !== undefined && (process.stdout.columns || 
 } else {
   const script = compileProgram(program, words[0]);
   if (warning !== null) process.stderr.write(warning);
-  script.runInThisContext()(require, __filename, __dirname);
+  script.runInThisContext()(require, __filename, __dirname, loadedModules);
 }
