@@ -82,10 +82,13 @@ function refuseOldNode(command: string | undefined): void {
   exitWith(`starrocks-ha needs Node 26 or newer, but this is Node ${process.versions.node}.`);
 }
 
+const loadedModules = { count: 0 };
+
 /** A changed program is not cached, because its checksum names other code. */
 function compileProgram({ code, checksum, isIntact }: UnsealedProgram, command = ''): Script {
+  const name = `${checksum}-${/^[a-z]{0,20}/.exec(command)?.[0]}`;
   return isIntact
-    ? compileWithCache(code, __filename, `${checksum}-${/^[a-z]{0,20}/.exec(command)?.[0]}`)
+    ? compileWithCache(code, __filename, name, () => loadedModules.count)
     : new Script(code, { filename: __filename });
 }
 
@@ -100,7 +103,7 @@ process.on('uncaughtException', error =>
   exitWith(process.getBuiltinModule('node:util').inspect(error)),
 );
 const warning = program?.isIntact === true ? null : watchChangedProgram(program?.checksum);
-if (!program?.code) throw new Error('the line with the program is missing');
+if (program === null) throw new Error('the line with the program is missing');
 
 if (warning === null && fixedOutput !== undefined && (process.stdout.columns || 80) >= 80) {
   // A reader such as `head` may have gone.
@@ -108,5 +111,5 @@ if (warning === null && fixedOutput !== undefined && (process.stdout.columns || 
 } else {
   const script = compileProgram(program, words[0]);
   if (warning !== null) process.stderr.write(warning);
-  script.runInThisContext()(require, __filename, __dirname);
+  script.runInThisContext()(require, __filename, __dirname, loadedModules);
 }
