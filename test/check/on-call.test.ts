@@ -28,16 +28,20 @@ const alerts = new Map(
 
 const page = readFileSync(ON_CALL_PAGE, 'utf8');
 
-const entries = page.split(/^## /m).flatMap(section =>
-  section
-    .split(/^### /m)
-    .slice(1)
-    .map(text => ({
-      name: text.split('\n')[0],
-      severity: /severity `(\w+)`/.exec(section)?.[1],
-      text: text.replaceAll(/\s+/g, ' '),
-    })),
-);
+const FIRST_COMMAND = /Run `starrocks-ha ([^`]+)`, or the verb `(\w+)`( with the box unticked)?/;
+
+const oneLine = (text: string): string => text.replaceAll(/\s+/g, ' ');
+
+/** The introduction of a section has the first command for each of its entries that names none. */
+const entries = page.split(/^## /m).flatMap(section => {
+  const [introduction = '', ...texts] = section.split(/^### /m);
+  return texts.map(text => ({
+    name: text.split('\n')[0],
+    severity: /severity `(\w+)`/.exec(introduction)?.[1],
+    text: oneLine(text),
+    firstCommand: FIRST_COMMAND.exec(oneLine(text)) ?? FIRST_COMMAND.exec(oneLine(introduction)),
+  }));
+});
 
 it('the on-call page has an entry for each alert, and for no other', () => {
   expect([...alerts.keys()]).toEqual(
@@ -62,10 +66,7 @@ describe.each([...alerts])('%s', (name, { labels, annotations }) => {
   });
 
   it('has a first command, and the inputs of the form that do the same', () => {
-    const [, words = '', verb, unticked] =
-      /Run `starrocks-ha ([^`]+)`, or the verb `(\w+)`( with the box unticked)?/.exec(
-        entry?.text ?? '',
-      ) ?? [];
+    const [, words = '', verb, unticked] = entry?.firstCommand ?? [];
     // The form has no `--prove`. Its backup runs the test restore that is due.
     expect(formInputsOf(words.replace(' --prove', '').split(' '), '')).toEqual({
       fields: { verb },
