@@ -9,8 +9,8 @@ export const CODES = '.github/actions/deploy/src/base/codes.yml';
 interface CodeEntry {
   readonly means: string;
   readonly do: string;
-  /** A second code with the same meaning and remedy. */
-  readonly also?: string;
+  /** Further codes that the same meaning and remedy cover. */
+  readonly also?: readonly string[];
 }
 
 interface CodeGroup {
@@ -32,8 +32,7 @@ export const codeGroups = (): ReadonlyMap<string, CodeGroup> =>
   );
 
 /** Returns the codes that an entry explains. */
-export const codesOf = (name: string, { also }: CodeEntry): string[] =>
-  also === undefined ? [name] : [name, also];
+export const codesOf = (name: string, { also = [] }: CodeEntry): string[] => [name, ...also];
 
 const sorted = ({ codes }: CodeGroup) =>
   Object.entries(codes).toSorted(([one], [other]) => (one < other ? -1 : 1));
@@ -50,7 +49,7 @@ function groupBlocks(group: CodeGroup): string[] {
 function firstPage(group: CodeGroup): string {
   const others = [...codeGroups()].filter(([page]) => page !== FIRST_PAGE);
   return generatedPage('src/base/codes.yml', 'Error codes', [
-    `Read the message first: it names your machine and the exact fix. For more, search these pages, as with \`git grep E_GATE ${MANUAL_FOLDER}\`:`,
+    `Read the message first: it names your machine and the exact fix. To find a code, search these pages with \`git grep E_GATE ${MANUAL_FOLDER}\`:`,
     others.map(([page, { title }]) => `- [${title}](${page})`).join('\n'),
     'A code never changes, so scripts may rely on it. `E_` is an error, `W_` a warning, `N_` a notice, and `D_` a cause that `diagnose` has found.',
     `## ${group.title}`,

@@ -1,11 +1,11 @@
 # The meaning and the remedy of each code. `npm run docs` writes the pages docs/codes*.md from this file.
 # To add a code, write three lines into the group that fits, and run `npm run docs`. Links are relative to docs/.
-# `also` names a second code with the same meaning and remedy.
+# `also` lists further codes that the same meaning and remedy cover.
 # test/check/codes.test.ts fails for a code without an entry, and for an entry without a code.
 
 plan:
   title: Plan codes
-  about: "A command [has refused a change](deploy.md#when-a-deploy-refuses-or-waits), because the change is unsafe now, or is not possible at all."
+  about: "A command [has refused a change](deploy.md#when-a-deploy-refuses-or-waits) that is unsafe or impossible."
   codes:
     E_ADDRESS_ALIVE:
       means: "A machine has a new address, but its nodes are alive at the old one."
@@ -16,16 +16,10 @@ plan:
     E_ADOPT:
       means: "A node differs from `cluster.yaml`, has another container name, or does not answer."
       do: "Make `cluster.yaml` match the machine, or rename the container."
-    E_BE_PORT_MOVED:
-      means: "A BE would get another `heartbeat_service_port`, which is part of its identity."
-      do: "Put the old port back, or [replace the BE](keys-hosts.md#ports)."
     E_CLONE:
       means: "A machine has a copy of another machine's data."
       do: "[Add it as an empty machine](machines.md#add-a-cloned-vm)."
-      also: D_CLONE
-    E_COMPUTE_NODES:
-      means: "The cluster has a compute node that `cluster.yaml` does not name."
-      do: "Write `cn: true` at its host."
+      also: [D_CLONE]
     E_CANARY_HELD:
       means: "The canary is [worse](upgrade.md#the-verdict), or could not be read, so it is not promoted."
       do: "Set `starrocks.version` back, or accept the canary."
@@ -35,18 +29,14 @@ plan:
     E_CANNOT_START:
       means: "A node would fail at its next start, so the run does not start or restart it."
       do: "Fix what the message names."
-    E_DATA_MISSING:
-      means: "A data folder of a node that is to start has become empty."
-      do: "Mount the disk. If the data is lost or moved, deploy."
     E_DECLARED:
-      means: "You ran `drop` for a node that `cluster.yaml` still lists."
-      do: "Remove the node from `cluster.yaml` first."
-    E_DISK_LOST:
-      means: "A BE has lost some disks, and cannot safely restart without them."
-      do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
+      means: "You ran `drop` for a node that is in `cluster.yaml`, runs, or holds tablets."
+      do: "[Remove it with a deploy](machines.md#remove-a-machine-scale-in) instead."
+      also: [E_STILL_RUNS, E_TABLETS]
     E_FE_PORT_MOVED:
-      means: "An FE would get another port, which needs a new cluster."
-      do: "Put the port of the majority back."
+      means: "A node would get another port, and [that port cannot change](keys-hosts.md#ports)."
+      do: "Put the old port back."
+      also: [E_BE_PORT_MOVED]
     E_FOREIGN_CLUSTER_ID:
       means: "A node has data of a cluster with another id."
       do: "If nobody needs that data, `rejoin` moves it aside. On a new machine, move it by hand."
@@ -54,26 +44,28 @@ plan:
       means: "No leader answers, and bootstrapping a cluster is unsafe: a machine cannot be reached, or has old data."
       do: "Make every machine reachable, mount the disks, and deploy to all hosts."
     E_GATE:
-      means: "Stopping a node is unsafe now."
-      do: "Fix the nodes that the message names, and deploy again."
+      means: "Stopping the node is unsafe, as when too few followers or BEs would remain."
+      do: "Start or fix the other nodes, and deploy again."
+      also: [E_QUORUM, E_REPLICAS]
     E_LEADER:
       means: "The leader cannot be dropped, or has not handed its role over."
       do: "Deploy again when both FEs run. For `drop`, follow the hint."
     E_MAINTENANCE:
-      means: "You ran `reboot` for a machine with `maintenance: true`."
-      do: "Reboot it by hand, or remove that line first."
+      means: "`reboot` does not reboot a machine in maintenance, or the machine that it runs on."
+      do: "End the maintenance, or run the command elsewhere."
+      also: [E_OWN_MACHINE]
     E_MAJORITY_LOST:
       means: "Too few followers are left to elect a leader."
       do: "Start the missing followers. If they are gone for good, [recover the cluster](disaster-recovery.md)."
-      also: D_MAJORITY_LOST
+      also: [D_MAJORITY_LOST]
     E_MISPLACED:
       means: "A node's data is on another disk than expected."
       do: "See [disks that change places](disks.md#disks-that-change-places)."
-      also: D_MISPLACED
+      also: [D_MISPLACED]
     E_OLDER_COPY:
       means: "A data folder holds an outdated copy of the node's data."
       do: "Mount the disk, or see [older copies](disks.md#older-copies)."
-      also: D_OLDER_COPY
+      also: [D_OLDER_COPY]
     E_ONLY_REPLICA:
       means: "`rejoin` would empty a BE that may hold the only replica of some tablets."
       do: "Start the other BEs."
@@ -86,28 +78,19 @@ plan:
     E_OUTAGE:
       means: "A step would make the cluster, or some of its data, unavailable."
       do: "Accept the outage of single tables in `accept_warnings`, or every outage of one run with `--allow-outage`."
-    E_OWN_MACHINE:
-      means: "You ran `reboot` on the machine that it would reboot."
-      do: "Run the command from another machine."
     E_PLAN_UNSAFE:
       means: "A single failure during this plan could cause a loss, so nothing was changed."
       do: "Report this bug, with the output."
-    E_QUORUM:
-      means: "Without this FE, too few followers would be up for a quorum."
-      do: "Start the other followers first."
-    E_REBOOT_RIGHTS:
-      means: "The SSH user may not reboot the machine."
-      do: "Log in as root, or set `ssh.sudo`."
     E_RECOVER:
       means: "`recover` is unsafe: the cluster has or can elect a leader, or newer data may be out of reach."
       do: "Check [`--lost`](disaster-recovery.md), as the hint says."
     E_OLDER_METADATA:
-      means: "The BEs have newer data than the metadata knows of, so they ignore new writes."
-      do: "See [the FEs are back from a snapshot](disaster-recovery.md#the-fes-are-back-from-a-snapshot)."
+      means: "The metadata is older than the BEs' data, so they ignore new writes."
+      do: "[Recover the cluster](disaster-recovery.md#the-fes-are-back-from-a-snapshot)."
     E_RECOVERING:
       means: "A recovery is unfinished, so the cluster accepts no writes."
       do: "Run `starrocks-ha recover` again."
-      also: D_RECOVERING
+      also: [D_RECOVERING]
     E_RECOVERY_LOSS:
       means: "`recover` would lose data."
       do: "See [the survivor had lagged](disaster-recovery.md#the-survivor-had-lagged)."
@@ -117,51 +100,36 @@ plan:
     E_RENAMED:
       means: "A node is registered under another name than its address."
       do: "Run the statement that the hint shows."
-      also: D_RENAMED
-    E_REPLICAS:
-      means: "Without this BE, fewer BEs would be alive than a tablet has replicas."
-      do: "Start more BEs first."
-    E_STILL_RUNS:
-      means: "You ran `drop` for a running node."
-      do: "Deploy, or stop the node if the hint says so."
+      also: [D_RENAMED]
     E_STORAGE_LOST:
       means: "A data folder had data, and is empty now."
       do: "Mount the disk, or see [lost disks](disks.md#lost-disks)."
-      also: D_DATA_LOST
-    E_TABLETS:
-      means: "You ran `drop` for a BE that still holds tablets."
-      do: "Run a deploy, which [drains the BE](machines.md#drain-a-be-decommission) first."
+      also: [E_DATA_MISSING, E_DISK_LOST, D_DATA_LOST]
     E_TABLE_REPLICAS:
       means: "Too few BEs would remain for the replicas of a table."
       do: "Lower the replicas with the printed statements."
     E_UNCOMPARED:
       means: "`recover` could not compare this BE with the metadata."
       do: "See [disaster recovery](disaster-recovery.md#every-be-is-compared)."
-    E_UNDECLARED:
-      means: "A machine has a container of the cluster that `cluster.yaml` has never named."
-      do: "Add the node to `cluster.yaml`, or remove the container by hand."
     E_UNKNOWN_MEMBER:
-      means: "StarRocks has a node that `cluster.yaml` has never named."
-      do: "Add the node to `cluster.yaml`, or `drop` it with `--hosts`."
+      means: "The cluster has a node or container that `cluster.yaml` has never listed."
+      do: "Add the node to `cluster.yaml`. Or `drop` it with `--hosts`, and remove its container."
+      also: [E_COMPUTE_NODES, E_UNDECLARED]
     E_VERSION_AND_MORE:
-      means: "The StarRocks release changes together with something else."
-      do: "Deploy one change, then the other."
+      means: "An upgrade or rollback comes with another change, or is limited to some nodes."
+      do: "Deploy it alone, without `--hosts` and `--service`."
+      also: [E_VERSION_PART]
     E_VERSION_AWAY:
       means: "An upgrade or rollback cannot check every machine."
       do: "Bring that machine back, or replace it."
     E_VERSION_IMAGE:
       means: "An [image](containers.md#your-own-images) has another release than `starrocks.version`, or names none."
       do: "Write the same release in both places."
-      also: W_IMAGE_VERSION
-    E_VERSION_MIXED:
-      means: "The nodes run several releases, and `cluster.yaml` asks for yet another."
-      do: "First deploy one of the running releases."
-    E_VERSION_PART:
-      means: "An upgrade or rollback was limited to some hosts or services."
-      do: "Deploy without `--hosts` and `--service`."
+      also: [W_IMAGE_VERSION]
     E_VERSION_PATH:
-      means: "StarRocks cannot go directly from the running release to this one."
-      do: "Write the release that the hint names."
+      means: "StarRocks cannot go directly from the running releases to this one."
+      do: "First deploy the release that the hint names."
+      also: [E_VERSION_MIXED]
     E_WINDOW:
       means: "A restart or a removal waits for the [restart window](windows.md), or for the end of a freeze."
       do: "Wait, or deploy with `--ignore-window` and a reason."
@@ -180,53 +148,44 @@ machines:
       means: "Another machine answers at the new `clients.address`."
       do: "Write an address that no machine has."
     E_BLOCKED:
-      means: "A firewall, a missing route or a bridge of Docker blocks connections between the nodes."
+      means: "A firewall, a missing route or a Docker bridge blocks connections between the nodes."
       do: "Run `starrocks-ha doctor --fix`."
-      also: D_BLOCKED
+      also: [D_BLOCKED, D_NO_ROUTE]
     E_FIREWALL:
       means: "A machine cannot have a packet filter."
       do: "Install what the hint names, or leave the ports open with `firewall: false`."
     E_CLOCK:
       means: "The clocks of two machines differ. FEs refuse each other beyond 5 s."
       do: "Start an NTP client, and set the clock."
-      also: D_CLOCK
+      also: [D_CLOCK]
     E_COMMAND:
-      means: "The `reboot --before` command has failed, so the machine did not reboot."
+      means: "The `--before` command has failed, or a program forbids the reboot."
       do: "Fix the cause, and run `reboot` again."
+      also: [E_INHIBITED]
     E_DATA_MOVED:
       means: "Data cannot move to its new folder, or a disk with tablets would be removed."
       do: "[Fix the reason](disks.md#refused-moves), or name the old folder again."
     E_DISK_FULL:
-      means: "A disk is full, or too full for an FE's metadata."
-      do: "Free some space."
-    E_DISK_SHORT:
-      means: "There is no room for the metadata copy that an upgrade or rollback needs."
+      means: "A disk has no room for Docker, the FE's metadata, or the copy of it that an upgrade makes."
       do: "Free some space, such as old `meta.copy-…` folders."
+      also: [E_DISK_SHORT, D_ENGINE_DISK, D_META_DISK]
     E_DOCKER:
       means: "Docker or Compose is missing, too old, or [unsuitable](requirements.md#software)."
-      do: "Run `starrocks-ha doctor`."
-      also: D_DOCKER
+      do: "Run `starrocks-ha doctor --fix`."
+      also: [E_DOCKER_MISSING, D_DOCKER]
     E_DOCKER_DOWN:
       means: "Docker is not running."
       do: "Run `systemctl start docker` there."
-    E_DOCKER_MISSING:
-      means: "Docker is not installed."
-      do: "Run `starrocks-ha doctor --fix`."
-    E_FE_PORT_TAKEN:
-      means: "Another program on a new machine has a port that all FEs need."
-      do: "Stop that program, or write `fe: none` at that host."
     E_FOREIGN_STARROCKS:
       means: "The machine runs a StarRocks that this program did not start."
       do: "[Adopt it](import.md), or leave that machine out."
     E_IMAGE:
-      means: "An image is misnamed, or cannot be pulled."
-      do: "Check `starrocks.version`, `images`, and the registry login."
+      means: "An image is missing or misnamed, or cannot be pulled."
+      do: "Check `starrocks.version`, `images` and the registry login, and deploy."
+      also: [D_IMAGE]
     E_IMAGE_SENT:
       means: "An image cannot be sent over SSH."
       do: "Start Docker on your computer, and pull or load the image there."
-    E_INHIBITED:
-      means: "A program on the machine forbids a reboot. Nothing was stopped there."
-      do: "Run `reboot` again when that program has ended."
     E_MEMORY:
       means: "The services need more memory than the machine, its NUMA nodes or `resources.memory` have."
       do: "Lower `fe_heap` and `mem_limit`."
@@ -246,60 +205,47 @@ machines:
       means: "No disk is mounted at a new folder."
       do: "Mount the disk, or see [new folders](disks.md#new-folders)."
     E_NOT_ROOT:
-      means: "The SSH user is not root, or may not use Docker."
+      means: "The SSH user is not root, or may not use Docker or reboot."
       do: "Log in as root, or set [`ssh.sudo`](keys-hosts.md#ssh)."
-      also: E_DOCKER_PERMISSION
+      also: [E_DOCKER_PERMISSION, E_REBOOT_RIGHTS]
     E_NO_AVX2:
       means: "The processor has no AVX2, which a BE needs."
       do: 'Give the virtual machine the processor type "host", or move the BE.'
-      also: D_NO_AVX2
-    E_NO_FREE_PORT:
-      means: "`starrocks-ha ports` found no free port."
-      do: "Choose the ports yourself."
+      also: [D_NO_AVX2]
     E_OBSERVE:
-      means: "The inspection of the machine returned unexpected output."
-      do: "Check the SSH user's shell, and [the requirements](requirements.md)."
-      also: E_PROBE
+      means: "The machine lacks a program, or prints unexpected output."
+      do: "Check [the requirements](requirements.md#software), and what the SSH user's login shell prints."
+      also: [E_PROBE, E_SSH_OUTPUT, E_TOOLS]
     E_OPERATION:
       means: "An operation on a machine has failed."
       do: "Fix the error that the message quotes."
     E_OTHER_CLUSTER:
       means: "The machine belongs to another cluster of this program."
       do: "Correct the address, or put the old cluster name back."
-      also: D_OTHER_CLUSTER
+      also: [D_OTHER_CLUSTER]
     E_PERMISSION:
       means: "The SSH user or the node may not use a folder."
       do: "Check its owner, mode and SELinux label. Log in as root, or set `ssh.sudo`."
-      also: D_PERMISSION
+      also: [D_PERMISSION]
     E_PORT_TAKEN:
       means: "Another program holds a port that a service needs."
-      do: "Stop that program, or [choose another port](cluster-yaml.md#ports)."
-      also: D_PORT_TAKEN
-    E_PULL_LIMIT:
-      means: "The registry allows no more pulls for now."
-      do: "Use [a login, a mirror or `over_ssh`](containers.md)."
+      do: "Stop that program, or [choose another port](cluster-yaml.md#ports). For an FE's port, write `fe: none` at that host."
+      also: [E_FE_PORT_TAKEN, E_NO_FREE_PORT, D_PORT_TAKEN]
     E_PULL_SLOW:
       means: "A pull did not finish in time."
       do: "Deploy again, which keeps the layers so far, or raise `timeouts.pull`."
     E_READ_ONLY:
-      means: "A folder cannot be written."
-      do: "Look for disk errors in `dmesg`, and mount the disk read-write. Or log in as root."
+      means: "A folder for data, metadata or temporary files cannot be written."
+      do: "Look at `df -h`, `dmesg` and the folder's permissions."
+      also: [E_TMP, D_STORAGE_UNWRITABLE]
     E_REGISTRY:
-      means: "The machine cannot reach the registry, or does not trust its certificate."
-      do: "Give it access, or use [a mirror or `over_ssh`](containers.md)."
-    E_SWAP:
-      means: "Somebody has changed a container during the run."
-      do: "Deploy again."
-    E_TMP:
-      means: "A temporary folder cannot be created."
-      do: "Check whether `/tmp` is full or read-only."
-    E_TOOLS:
-      means: "A program that a deploy runs there is missing."
-      do: "Install [the requirements](requirements.md)."
+      means: "The registry is unreachable or untrusted, or limits your pulls."
+      do: "Use [a login, a mirror or `over_ssh`](containers.md)."
+      also: [E_PULL_LIMIT]
     E_ULIMIT:
       means: "Docker may not raise the limits that a container asks for."
       do: "Lower `ulimits`, or raise those of the Docker service."
-      also: D_ULIMIT
+      also: [D_ULIMIT]
 
 connections:
   title: SSH and SQL codes
@@ -308,7 +254,7 @@ connections:
     E_AUTH:
       means: "The SSH server refuses the key or the account, wants a second factor, or runs no command after the login."
       do: "Put the key into `authorized_keys`, or correct `ssh.user`."
-      also: D_LOGIN
+      also: [D_LOGIN]
     E_CONNECTION_LOST:
       means: "An SSH connection broke. The machine finishes the step that it began."
       do: "If all connections broke, check your own network. Deploy again."
@@ -316,8 +262,9 @@ connections:
       means: "The SSH server closed the connection before the login was done."
       do: "Read that server's log. It may limit connections, or block this address for a while."
     E_HOST_KEY_CHANGED:
-      means: "A machine was reinstalled, or another machine answers with its own host key."
+      means: "The host key is not the known one: the machine was reinstalled, or another machine answers."
       do: "If the fingerprint matches the machine's console, delete the old key and run `starrocks-ha trust`."
+      also: [D_HOST_KEY]
     E_HOST_KEY_FORMAT:
       means: "`host_key` is neither a whole public key nor a SHA256 fingerprint."
       do: "Copy it from `/etc/ssh/ssh_host_ed25519_key.pub`, or from `ssh-keygen -l`."
@@ -339,16 +286,13 @@ connections:
     E_NEW_PASSWORD:
       means: "The new password is empty, has several lines, or begins or ends with a space."
       do: "Enter another one."
-    E_NO_FE:
-      means: "No FE can be reached to run a statement."
-      do: "Start an FE first."
     E_NO_KEY:
       means: "No SSH key was found."
       do: "Load a key with `ssh-add FILE`, or pass `--identity FILE`."
     E_NO_LEADER:
-      means: "The cluster has no leader."
+      means: "No FE leads, or none can be reached."
       do: "Run `starrocks-ha start`, which starts all FEs together."
-      also: D_QUORUM_LOST
+      also: [E_NO_FE, D_QUORUM_LOST]
     E_NO_MEMBERS:
       means: "The FE does not list the members of its cluster."
       do: "Log in as root, or as a user with `cluster_admin` and `OPERATE ON SYSTEM`. Check that an FE leads."
@@ -358,25 +302,21 @@ connections:
     E_PASSWORD_WRONG:
       means: "StarRocks refuses the user or the password."
       do: "Check the user. Put the current password into `STARROCKS_PASSWORD`, also on GitHub."
-      also: E_SQL_LOGIN
+      also: [E_SQL_LOGIN]
     E_PORT_CLOSED:
       means: "Nothing listens on a port that the run connects to."
       do: "Start the server there, or correct the port in `cluster.yaml`."
     E_SQL_BUSY:
-      means: "Another statement holds StarRocks' metadata lock."
-      do: "Wait, and run again."
-    E_SQL_CLOSED:
-      means: "An FE closed the connection."
-      do: "Read that FE's log, and run again."
+      means: "An FE is busy with a metadata lock, or has closed the connection."
+      do: "Run the command again. If it repeats, read that FE's log."
+      also: [E_SQL_CLOSED]
     E_SQL_COLUMNS:
       means: "A StarRocks answer lacks a column or a setting that this program reads."
       do: "If the release is [supported](upgrade.md), report a bug with its number."
     E_SQL_CONFLICT:
-      means: "StarRocks has another node under that name than the plan expects."
-      do: "Check `SHOW FRONTENDS` and `SHOW BACKENDS`, and plan again."
-    E_SQL_NOT_DONE:
-      means: "StarRocks accepted a statement, but does not show its effect."
-      do: "Check whether two clusters answer at these addresses, or an FE lags."
+      means: "StarRocks shows other nodes or values than the run expects."
+      do: "Check in `SHOW FRONTENDS` and `SHOW BACKENDS` whether two clusters answer, or an FE lags."
+      also: [E_SQL_NOT_DONE]
     E_SQL_PRIVILEGE:
       means: "The StarRocks user lacks a privilege."
       do: "Run the hinted statement as root."
@@ -389,47 +329,39 @@ connections:
     E_SQL_TIMEOUT:
       means: "A statement got no answer in time. `SHOW` hangs while there is no leader."
       do: "Check that most followers run, or raise `timeouts.query`."
-    E_SQL_VALUE:
-      means: "A value in `generated/` was edited or is damaged."
-      do: "Run `starrocks-ha compile`."
     E_SSH_ALGORITHMS:
       means: "The SSH server and this program have no algorithm in common."
       do: "Allow `curve25519-sha256` and the type of the known host key in `sshd_config`."
     E_SSH_CHANNEL:
       means: "The SSH server accepts the login, but runs no command or forwards no port."
       do: "In `sshd_config`, set `AllowTcpForwarding local` and `DisableForwarding no`, and check `MaxSessions` and `ForceCommand`. Check the key for `restrict`."
-      also: D_NO_FORWARDING
-    E_SSH_OUTPUT:
-      means: "A machine sent more output than a run accepts."
-      do: "Check what the SSH user's login shell prints."
+      also: [D_NO_FORWARDING]
     E_SSH_TIMEOUT:
       means: "A machine stopped answering."
       do: "Check whether it is overloaded, or its disk or Docker hangs."
     E_SUDO:
       means: "sudo refuses the SSH user, or wants a password or a terminal."
       do: "Set `NOPASSWD` and `!requiretty` in `/etc/sudoers.d`, or log in as root without `sudo: true`."
-      also: D_SUDO
+      also: [D_SUDO]
     E_UNREACHABLE:
       means: "A machine cannot be reached."
       do: "Check its SSH server. If it stays down, set `maintenance: true`, or replace it. Stop an FE that is to leave by hand."
-      also: D_UNREACHABLE
+      also: [D_UNREACHABLE]
 
 runs:
   title: Run and backup codes
   about: "A deploy, a repair, a backup or a restore could not begin or finish."
   codes:
     E_APPROVAL:
-      means: "The input `approved`, or the file after `--plan`, is not the output of a plan."
-      do: "Pass the output `approval` of the plan job, or save the output of `plan --json`."
+      means: "The input `approved`, or the file after `--plan`, is not a plan."
+      do: "Pass the plan job's output `approval`, or the output of `plan --json`."
     E_BACKUP:
       means: "A backup cannot be made or lacks something, or `backup` in `cluster.yaml` is missing or wrong."
       do: "See [backups](backup.md)."
     E_CANCELLED:
-      means: "The run was cancelled."
+      means: "The run was cancelled or killed."
       do: "Run the command again. It finishes the interrupted step."
-    E_CUT_OFF:
-      means: "The record of a killed run has this code in its GitHub artifact."
-      do: "Deploy again, if no later run has finished."
+      also: [E_CUT_OFF]
     E_JOBS_RUNNING:
       means: "A restart would interrupt jobs that still ran after `timeouts.jobs`."
       do: "Run the command again when they have finished. `--interrupt-jobs` restarts the nodes anyway."
@@ -454,9 +386,6 @@ runs:
     E_NOT_A_DESCENDANT:
       means: "The machines run a change that [your git history lacks](pull-requests.md#amend-rebase-and-squash)."
       do: "Pull, or merge the deployed commit."
-    E_NOT_LOCKED:
-      means: "The run was about to change a machine without holding its lock."
-      do: "Run the command again."
     E_NOT_READY:
       means: "A node did not come back in time, crashes at each start, or tablets were not repaired in time."
       do: "Run `starrocks-ha status`, or see [lagging replicas](be-restarts.md#unhealthy-tablets-and-lagging-replicas)."
@@ -479,14 +408,15 @@ runs:
       means: "The machine was deployed from another repository, with a commit that your repository lacks."
       do: "Deploy from the other repository. If yours replaces it, delete `state/deployed.json` in `deploy_dir`."
     E_PLAN_CHANGED:
-      means: "The run now has to change a machine that it has not locked."
-      do: "Deploy again."
+      means: "A container has changed during the run, or the run needs a machine that it has not locked."
+      do: "Run the command again."
+      also: [E_NOT_LOCKED, E_SWAP]
     E_RESTORE:
       means: "The backup is missing or ambiguous, the target exists, or an object could not be restored."
       do: "See [restore](restore.md)."
     E_ROWS_LOST:
       means: "A backup is damaged, a restore lacks rows, or `--check-writes` misses an acknowledged row."
-      do: "For a backup: make a new one, restore an older one with `--from`, and look for the bucket's lifecycle rules. For lost writes: keep the logs, and check your own tables."
+      do: "Check the bucket's lifecycle rules, and make a new backup or restore an older one. For lost writes, keep the logs, and check your tables."
     E_SECRET_MISSING:
       means: "The run lacks an environment variable with a secret, its [file or command](secrets.md) has failed, or a workflow does not pass it."
       do: "Set the variable. On GitHub, [store the secret and pass it](github.md#secrets)."
@@ -495,7 +425,7 @@ runs:
       do: "Deploy again, which restarts that node."
     E_SECRET_OUTDATED:
       means: "The run has a secret that an earlier run has replaced."
-      do: "Give the run the current secrets, or [go back on purpose](settings.md#change-a-secret)."
+      do: "Use the current secret, or [revert on purpose](settings.md#change-a-secret)."
     E_SECRET_WAITS:
       means: "A node keeps its old secrets, because it lacks settings that may belong to the new ones."
       do: "Deploy, or in a hurry [override the window](windows.md#override-the-window)."
@@ -505,9 +435,6 @@ runs:
     E_SETTING_HARMS:
       means: "The [first node](settings.md#one-node-first) with a new value stopped answering, missed heartbeats or restarted."
       do: "Take the change out of `cluster.yaml`. If the node's log shows another cause, deploy again."
-    E_SETTING_VALUE:
-      means: "A node rejects a setting's value, and keeps the old one."
-      do: "Write another value into `cluster.yaml`."
     E_STORAGE:
       means: "A bucket cannot be written or read, or lacks an object."
       do: "Fix the endpoint, region, keys or rights. For a lost object, look for lifecycle rules."
@@ -518,8 +445,9 @@ runs:
       means: "A privilege of [`accounts`](accounts.md#privileges) is on a database, table or other object that does not exist."
       do: "Create the object and deploy, or correct its name."
     E_VARIABLE:
-      means: "StarRocks lacks a variable of [`variables`](settings.md#global-variables), refuses its value, or shows it in another form."
+      means: "StarRocks rejects or rewrites a [variable](settings.md#global-variables) or a setting's value."
       do: "Correct the line as the message says."
+      also: [E_SETTING_VALUE]
     E_VERIFY:
       means: "After the run, the cluster still differs from `cluster.yaml`."
       do: "Run `starrocks-ha status`."
@@ -541,23 +469,23 @@ repository:
       means: "The workflow `compile` found a conflict outside `generated/`, or a person's commit on its branch."
       do: "Resolve it in a clone, or delete that branch."
     E_CRASH:
-      means: "The program has met an unexpected error."
+      means: "The program has crashed."
       do: "Report this bug, with the output."
     E_FILE:
-      means: "A file on this machine cannot be read or written."
-      do: "Correct the path or its permissions."
+      means: "The command cannot read or change a file on this computer."
+      do: "Follow the hint, or check the path and its permissions."
+      also: [E_NOT_WRITTEN, E_OUT]
     E_GENERATED_BROKEN:
-      means: "`generated/cluster.json` cannot be used."
-      do: "Restore it from git, and run `starrocks-ha compile`."
+      means: "`generated/` is missing, damaged or edited."
+      do: "Restore it from git, because it holds the deployed ports. Then run `starrocks-ha compile`."
+      also: [E_NO_GENERATED, E_PREVIOUS, E_SQL_VALUE]
     E_GIT:
       means: "A git command failed."
       do: "Run `git status`. A workflow needs `fetch-depth: 0`, and `contents: write` to push."
     E_GITHUB:
-      means: "GitHub answered a request with an error."
-      do: "Read its answer, and run the job again."
-    E_GITHUB_FORBIDDEN:
-      means: "The job's token may not do this on GitHub."
-      do: "Give the job the permission that it needs."
+      means: "GitHub refused a request."
+      do: "Read its answer, check the job's permissions, and run the job again."
+      also: [E_GITHUB_FORBIDDEN]
     E_IMPORT:
       means: "`import --from` was also given files, or would overwrite `cluster.yaml`."
       do: "Name either files or `--from`. Add `--force` to replace the file."
@@ -567,43 +495,33 @@ repository:
     E_INVALID_CLUSTER:
       means: "`cluster.yaml` does not compile."
       do: "Fix the errors that `starrocks-ha compile` shows."
-      also: E_CLUSTER_FILE
+      also: [E_CLUSTER_FILE]
     E_IN_THE_WAY:
       means: "`init` would overwrite files. Nothing was written."
       do: "Choose an empty folder. For a newer version, run `starrocks-ha update`."
     E_NOT_A_TEMPLATE:
-      means: "`migrate` finds no copy of this project here, or not the commit that you copied."
-      do: "Go to the top of the copy, or [name that commit](update.md#a-copy-of-the-whole-project)."
+      means: "`migrate` finds uncommitted changes, or no copy of this project."
+      do: "Commit, and see [how to migrate](update.md#a-copy-of-the-whole-project)."
+      also: [E_NOT_COMMITTED]
     E_NOT_BUILT:
       means: "The program runs from its sources, but only the built one can be copied into a repository."
       do: "Run `node .github/actions/deploy/dist/index.cjs`."
-    E_NOT_COMMITTED:
-      means: "`migrate` removes files, and there are uncommitted changes."
-      do: "Commit them first."
     E_NOT_IMPORTED:
       means: "The cluster runs in a way that `cluster.yaml` cannot describe."
       do: "Change the cluster as the hint says, or finish the draft by hand."
     E_NOT_INSTALLED:
       means: "Your computer lacks a program, usually git."
       do: "Install it, and open a new terminal."
-    E_NOT_WRITTEN:
-      means: "`trust` or `ports` could not write its result into the file."
-      do: "Follow the hint, or write the lines yourself."
     E_NO_CLUSTER_FILE:
-      means: "`cluster.yaml` cannot be read."
-      do: "Run the command at the top of a whole checkout."
-    E_NO_GENERATED:
-      means: "`generated/` cannot be read."
-      do: "Run `starrocks-ha compile`, and commit the result."
+      means: "The command cannot read `cluster.yaml`."
+      do: "Go to the top of the cluster's repository, or run `init` first."
+      also: [E_NO_REPOSITORY]
     E_NO_MACHINE:
       means: "No machine matches the options of `exec`."
       do: "Check `--hosts` and `--service`, and name machines in maintenance."
     E_NO_PROGRAM:
       means: "`update` ran in a repository that `init` did not write."
       do: "[Migrate it](update.md) first."
-    E_NO_REPOSITORY:
-      means: "`init --cluster` ran outside a cluster's repository."
-      do: "Go to that folder, or run `init` first."
     E_OLDER_RELEASE:
       means: "`update` was given an older version than the repository has."
       do: "To roll back, revert the commit of the update."
@@ -613,9 +531,6 @@ repository:
     E_OTHER_VERSION:
       means: "The installed command and the repository have [different versions](commands.md#the-installed-command)."
       do: "Run the repository's copy with npm, or update the older of the two."
-    E_OUT:
-      means: "`logs --out` cannot write into its folder."
-      do: "Name another folder."
     E_PROGRAM_DAMAGED:
       means: "The program has crashed, and its file differs from the one that was built."
       do: "[Restore the file](pull-requests.md#commit-hooks), and keep hooks away from it."
@@ -628,45 +543,36 @@ repository:
     E_STALE_GENERATED:
       means: "`generated/` differs from what `cluster.yaml` compiles to."
       do: "Compile and commit, or [run the workflow `compile`](pull-requests.md#refresh-main)."
-    E_UNKNOWN_CLUSTER:
-      means: "The repository has no cluster of that name."
-      do: "Choose a cluster that the hint lists."
     E_UNKNOWN_HOST:
-      means: "An address is not in `cluster.yaml`."
-      do: "Choose one of its hosts."
-    E_UNKNOWN_SERVICE:
-      means: "No host has a service of that name."
-      do: "Choose a service that the hint lists."
+      means: "An option names a host, cluster or service that does not exist."
+      do: "Choose one from `cluster.yaml` or the hint."
+      also: [E_UNKNOWN_CLUSTER, E_UNKNOWN_SERVICE]
 
 cluster-yaml:
   title: Errors in cluster.yaml
   about: "The compiler shows the line, and usually the text to write instead. It writes nothing until all errors are fixed."
   codes:
     E_ADDRESS:
-      means: "The text is not an address or a host name."
-      do: "Write one address, such as `192.168.1.10`."
+      means: "The address is invalid, loopback or reserved."
+      do: "Write the address at which the other machines reach this one."
+      also: [E_ADDRESS_LOOPBACK, E_ADDRESS_RESERVED]
     E_ADDRESS_DUPLICATE:
-      means: "Two hosts have the same address."
-      do: "Delete one. For more BEs on a machine, write `be: { count: 2 }`."
+      means: "Two hosts or clusters have the same address or SSH address."
+      do: "List each machine once. For more BEs on a machine, set `be.count`."
+      also: [E_MACHINE_SHARED, E_SSH_DUPLICATE]
     E_ADDRESS_IPV6:
       means: "StarRocks cannot use IPv6 here, such as beside IPv4."
       do: "See [IPv6](cluster-yaml.md#ipv6)."
-    E_ADDRESS_LOOPBACK:
-      means: "A loopback address appears among real ones."
-      do: "Write the address at which the other machines reach it."
     E_ADDRESS_NAME:
       means: "Some hosts have names, and others addresses."
       do: "Use one kind for all. For SSH alone, use `ssh.ssh_host`."
-    E_ADDRESS_RESERVED:
-      means: "No machine can have this address."
-      do: "Write the machine's own address."
     E_BE_INSTANCES:
       means: "`instances` has more entries than `count`."
       do: "Raise `count`, or delete the entry."
     E_CANARY:
       means: "The [canary](upgrade.md#try-a-release-on-a-canary) is unsupported, has no way back, or holds too many replicas."
       do: "Follow the hint."
-      also: W_CANARY
+      also: [W_CANARY]
     E_CHARACTER:
       means: "StarRocks or Compose would read a character as syntax."
       do: "Remove it, or keep the value in a [secret](settings.md#secrets)."
@@ -676,77 +582,54 @@ cluster-yaml:
     E_FIREWALL_ALLOW:
       means: "An entry under `firewall` is no address or range, or admits nobody or everybody."
       do: "Write an address such as `10.0.5.7`, or a range such as `10.0.5.0/24`."
-      also: W_FIREWALL_ALLOW
-    E_CLIENTS_HOST:
-      means: "`clients.hosts` names something that is not a host."
-      do: "Write addresses from `hosts`."
+      also: [W_FIREWALL_ALLOW]
     E_CONF_KEY:
-      means: "This conf key may not be set, usually because the compiler writes it."
-      do: "Use the key of `cluster.yaml` that the hint names."
+      means: "You cannot set this conf key or environment variable, usually because the compiler does."
+      do: "Use the key that the hint names, or delete the line."
+      also: [E_ENVIRONMENT]
     E_CONF_PATH:
       means: "A conf line names a path that the container lacks, or may lack."
       do: "Add the file to the container with `fe_files` or `be_files`."
-      also: W_CONF_PATH
+      also: [W_CONF_PATH]
     E_CONF_SECRET:
-      means: "A secret is, or seems to be, in the file."
-      do: "Move it to a [variable](settings.md#secrets) or a file on the machine, and change it if others could read it."
-      also: W_CONF_SECRET
-    E_DUPLICATE_KEY:
-      means: "A key is written twice."
-      do: "Keep one."
-    E_ENVIRONMENT:
-      means: "This environment variable may not be set."
-      do: "Delete it, or use the key that the hint names."
+      means: "A password or secret seems to be in the file."
+      do: "Write the name of a [variable](settings.md#secrets), and change the secret if others could read it."
+      also: [E_PASSWORD, W_CONF_SECRET, W_PASSWORD_NAME]
     E_EXTRA_HOSTS:
       means: "`/etc/hosts` cannot hold this entry of `extra_hosts`."
       do: "Write one host name and its IP address."
     E_FILE_CHARACTER:
       means: "The line has an invisible or foreign character."
       do: "Type the line again, in ASCII."
-    E_FILE_CONTENT:
-      means: "A file for a container is neither a text nor a path."
-      do: "Write its text, or its absolute path on the machine."
     E_FILE_EMPTY:
       means: "The file is empty."
       do: "Begin with [an example](cluster-yaml.md)."
     E_FILE_ENCODING:
       means: "The file is not UTF-8. UTF-16 compiles, but git cannot show its changes."
       do: "Save it as UTF-8."
-      also: W_FILE_ENCODING
+      also: [W_FILE_ENCODING]
     E_FILE_PASTED:
       means: "The text comes from another program, such as a prompt or an inventory."
       do: "Delete it, or [import](import.md) that file."
     E_FILE_PLACE:
-      means: "A file cannot have this name or place in the container."
-      do: "Choose the name that the hint shows, or another path."
+      means: "A file for a container has an invalid name or value."
+      do: "See [`fe_files`](keys-nodes.md#settings-secrets-and-files)."
+      also: [E_FILE_CONTENT]
     E_FILE_SIZE:
       means: "The file exceeds [a limit](cluster-yaml.md#limits)."
       do: "Remove stray text, or divide the cluster."
     E_FORMAT:
-      means: "A value has the wrong form."
-      do: "Write an [accepted form](cluster-yaml.md#values)."
-    E_MACHINE_SHARED:
-      means: "Two clusters name the same machine."
-      do: "Remove it from one of them."
+      means: "The key does not take this value."
+      do: "Follow the hint, or see the [accepted forms](cluster-yaml.md#values) and the [key tables](keys.md)."
+      also: [E_RANGE, E_TYPE, E_VALUE]
     E_MASTER_HOST:
-      means: "`master_host` is not a host with a follower FE."
-      do: "Write the address of such a host."
-    E_MISSING_KEY:
-      means: "A required key is missing."
-      do: "Add it."
-    E_MONITORING_HOST:
-      means: "`monitoring.host` is not one of `hosts`."
-      do: "Add the machine to `hosts`."
+      means: "The key names no suitable host."
+      do: "Write an address from `hosts`. `master_host` must have a follower FE."
+      also: [E_CLIENTS_HOST, E_MONITORING_HOST]
     E_NO_BE:
-      means: "No host can store data."
-      do: "Remove `be: none` from a host or from `defaults`."
-    E_NO_SERVICE:
-      means: "A host runs nothing."
-      do: "Give it a service, or delete it."
-    E_PASSWORD:
-      means: "A password appears, or seems to appear, where a variable name belongs."
-      do: "Write the name, and change the password if it was in git."
-      also: W_PASSWORD_NAME
+      means: "The cluster has no BE, or a host runs nothing."
+      do: "Check each `be: none`, also in `defaults`."
+      also: [E_NO_SERVICE]
     E_PRIVILEGE:
       means: "StarRocks' grammar, or this release, has no such [privilege](accounts.md#privileges)."
       do: "Write it as the hint says."
@@ -756,70 +639,39 @@ cluster-yaml:
     E_PORT_PLACE:
       means: "An FE port is set for one host, but all FEs share it."
       do: "Write it under `defaults.ports`."
-    E_PREVIOUS:
-      means: "`generated/cluster.json`, which holds the deployed ports, is broken."
-      do: "Restore it from git. If nothing was ever deployed, delete `generated/`."
-    E_RANGE:
-      means: "A number is too small or too large."
-      do: "Stay within the limits that the message names."
     E_REPLICATION:
       means: "`default_replication_num` exceeds the number of machines with a BE."
       do: "Lower it, or add hosts."
-      also: W_REPLICATION_HOSTS
+      also: [W_REPLICATION_HOSTS]
     E_SHARED_DATA:
       means: "The setting or release does not fit a cluster on object storage, or its endpoint has no scheme."
       do: "See [object storage](object-storage.md)."
-    E_SSH_DUPLICATE:
-      means: "Two hosts have the same SSH address and port."
-      do: "Correct `ssh.ssh_host` or `ssh.port`."
     E_STORAGE_FOLDER:
-      means: "The folder cannot hold data."
-      do: "Write an absolute path that only StarRocks uses."
-    E_STORAGE_SHARED:
-      means: "A folder is used twice, or is inside another one."
-      do: "Give each use its own folder."
+      means: "The folder cannot hold data, or overlaps another folder."
+      do: "Give each use its own absolute path."
+      also: [E_STORAGE_SHARED]
     E_TIME_ZONE:
-      means: "`TZ` does not exist or misleads, such as `Asia/Beijing` or `UTC+8`."
+      means: "`TZ` is unknown, misleading like `UTC+8`, or differs from the variable `time_zone`."
       do: "Write the zone that the hint names."
-    E_TYPE:
-      means: "A value has the wrong type, such as a list for a number."
-      do: "See the example in the [key tables](keys.md)."
+      also: [W_TIME_ZONE]
     E_UNKNOWN_KEY:
-      means: "There is no such key here."
-      do: "Correct its spelling or indentation."
-    E_VALUE:
-      means: "The key does not take this value."
-      do: "Write what the hint proposes."
+      means: "A key is unknown, repeated or missing."
+      do: "Check its spelling and indentation."
+      also: [E_DUPLICATE_KEY, E_MISSING_KEY]
     E_VERSION:
-      means: "The text is not an exact release, or its series does not exist."
-      do: "Write three numbers, such as `4.1.8`."
-    E_VERSION_WITHDRAWN:
-      means: "StarRocks has withdrawn this release."
-      do: "Use the later one that the hint names."
+      means: "The release is not exact, does not exist, or was withdrawn."
+      do: "Write three numbers, such as `4.1.10`, or the release in the hint."
+      also: [E_VERSION_WITHDRAWN]
     E_YAML_ALIAS:
       means: "An alias has no complete anchor before it, or the aliases expand beyond [the limit](cluster-yaml.md#limits)."
       do: "Write the value itself, or use `defaults`."
-    E_YAML_DEPTH:
-      means: "The file is nested too deeply."
-      do: "Look for a missing bracket or quote."
-    E_YAML_DIRECTIVE:
-      means: "A line begins with `%`."
-      do: "Delete it. The file is always YAML 1.2."
     E_YAML_DOCUMENTS:
       means: "The file has a second YAML document."
       do: "Delete the `---`, or see [several clusters](several-clusters.md)."
-    E_YAML_KEY:
-      means: "A key is not plain text."
-      do: "Write the name of a key."
     E_YAML_SYNTAX:
-      means: "The text is not valid YAML."
-      do: "Correct the marked line."
-    E_YAML_TAB:
-      means: "A line is indented with a tab."
-      do: "Indent it with spaces."
-    E_YAML_TAG:
-      means: "A value has a YAML tag."
-      do: "Delete the tag, and quote the value if it is text."
+      means: "The text is not plain YAML 1.2."
+      do: "Correct the marked line. Indent with spaces, and use no tags or directives."
+      also: [E_YAML_DEPTH, E_YAML_DIRECTIVE, E_YAML_KEY, E_YAML_TAB, E_YAML_TAG]
 
 warnings:
   title: Warnings about cluster.yaml
@@ -838,26 +690,22 @@ warnings:
       means: "A conf line switches authentication off, or recovery mode on."
       do: "Delete it, and see [disaster recovery](disaster-recovery.md)."
     W_CONF_KEY:
-      means: "This StarRocks release does not know or ignores a conf line."
-      do: "Correct its name, or delete it."
+      means: "This release may not know the conf key, JVM option or variable."
+      do: "Correct, move or delete it, as the hint says."
+      also: [W_JAVA_OPTION, W_VARIABLE]
     W_FILE_UNUSED:
       means: "A jar with a relative name lands where StarRocks loads none."
       do: "Put it [on the class path](containers.md#a-jar-on-the-class-path), or at the path of a `driver_url`."
     W_FOLLOWERS_EVEN:
-      means: "An even number of followers survives no more failures than one follower less."
+      means: "An even number of followers adds no safety, and more than seven slow each metadata change."
       do: "Use three or five, and make the others observers."
+      also: [W_FOLLOWERS_MANY]
     W_FOLLOWERS_LOCATION:
       means: "Half of the followers or more share a `location`, so the cluster stops if that location fails."
       do: "Spread the followers over three locations."
-    W_FOLLOWERS_MANY:
-      means: "There are more than seven followers, and every change of metadata waits for most of them."
-      do: "Keep [three or five](cluster-yaml.md#hosts-that-differ)."
     W_IMAGE_SERVICE:
       means: "The image looks like that of another service."
       do: "Correct its name, unless it contains both."
-    W_JAVA_OPTION:
-      means: "The Java of this release may not know a JVM option."
-      do: "Correct or delete it."
     W_MAX_UNAVAILABLE:
       means: "`max_unavailable` needs several locations, and several BEs in one of them."
       do: "[Label the racks](be-restarts.md#restart-a-rack-at-a-time), or delete the key."
@@ -865,26 +713,18 @@ warnings:
       means: "The BEs leave too little memory for the FE on the same machine."
       do: "Leave `mem_limit` out, or set `resources.memory`."
     W_PORTS:
-      means: "`ports` has no effect at a host without a BE."
-      do: "Delete it, or move it to `cn.ports`."
+      means: "The key has no effect here."
+      do: "Delete it, or see [the node keys](keys-nodes.md)."
+      also: [W_STORAGE_CAPACITY]
     W_PORT_OF_CLIENTS:
       means: "Linux may give this port to an outgoing connection before the node starts."
       do: "Choose one below 32768, or reserve it as `starrocks-ha doctor` says."
     W_SHARED_DATA:
       means: "A host gets a compute node despite `be: none`, the location has an odd folder, or an endpoint without a scheme uses plain HTTP."
       do: "Write `cn: none`, or `https://`. Change the location only before the first deploy."
-    W_STORAGE_CAPACITY:
-      means: "StarRocks ignores `capacity`."
-      do: "See [that key](keys-nodes.md) for other limits."
-    W_TIME_ZONE:
-      means: "`TZ` of the nodes and the variable `time_zone` name different zones."
-      do: "Give both the same zone."
     W_USER_NAME:
       means: "The user differs from `root` only in case, so it is another user."
       do: "Write `root`."
-    W_VARIABLE:
-      means: "A name or SQL mode under `variables` is misspelt, or is a key of `fe.conf` or `be.conf`."
-      do: "Write the suggested name, or move the line to `fe_conf` or `be_conf`."
     W_VERSION_UNKNOWN:
       means: "The release belongs to [a series that this program does not know](upgrade.md#a-series-that-this-program-does-not-know)."
       do: "Update this program."
@@ -895,7 +735,7 @@ warnings:
 
 diagnoses:
   title: Causes that diagnose finds
-  about: "`starrocks-ha status` reports a cause for each unhealthy node. A cause that is missing here shares a row with [an error](codes.md), as `D_CLOCK` does with `E_CLOCK`."
+  about: "`starrocks-ha status` reports a cause for each unhealthy node. Some causes share a row with [an error](codes.md)."
   codes:
     D_ADDRESS:
       means: "The node uses another address than the registered one."
@@ -906,56 +746,38 @@ diagnoses:
     D_CLUSTER_ID:
       means: "The node's data has the id or the token of another cluster."
       do: "If nobody needs that data, move aside what `status` names."
-      also: D_TOKEN
+      also: [D_TOKEN]
     D_CONF:
       means: "The node does not understand a line of its conf."
       do: "Correct `fe_conf` or `be_conf`, and deploy."
     D_CRASHES:
-      means: "The process exits again and again."
+      means: "The node keeps exiting, answers with an error, or fails for an unknown reason."
       do: "Read `starrocks-ha logs` from the end."
+      also: [D_ERROR_ANSWER, D_UNKNOWN]
     D_DROPPED:
-      means: "The FE was dropped, and still has its old metadata."
-      do: "Run a deploy, which makes the FE rejoin."
-    D_ENGINE_DISK:
-      means: "Docker's disk is full."
-      do: "Free some space there."
-    D_ERROR_ANSWER:
-      means: "The FE runs, but answers with an error."
-      do: "Look for that error in its log."
+      means: "The FE was dropped, or its metadata is incomplete."
+      do: "Deploy, and the FE rejoins."
+      also: [D_META_PARTIAL]
     D_FE_NOT_READY:
-      means: "The node waits for an FE, and none that it knows is ready."
+      means: "The node waits for an FE that is down or not ready."
       do: "Start the FEs first."
-      also: D_LEADER_NOT_UP
+      also: [D_LEADER_NOT_UP, D_LEADER_UNREACHABLE]
     D_FE_PORTS_DIFFER:
       means: "The FEs have different ports."
       do: "If the majority can spare the FE with the other port, stop it, `drop` it, and deploy."
     D_HEALTH:
       means: "A health check has failed."
       do: "See [its entry](health-checks.md)."
-    D_HOST_KEY:
-      means: "The host key is unknown, has changed, or is revoked."
-      do: "Compare the fingerprint at the console, then run `starrocks-ha trust`."
-    D_IMAGE:
-      means: "The image is not on the machine."
-      do: "Deploy. If the pull fails, try `docker pull` there."
     D_JOURNAL_DAMAGED:
-      means: "The FE's journal is damaged."
-      do: "Run [`starrocks-ha rejoin`](repair.md)."
+      means: "The FE's journal or role, or the BE's tablet headers, are damaged."
+      do: "Run [`starrocks-ha rejoin`](repair.md#rejoin-a-broken-node)."
+      also: [D_ROLE_CONFLICT, D_TABLETS_DAMAGED]
     D_JVM:
       means: "The JVM refuses its options, or its heap is too small."
       do: "Correct `fe_java_options`, or raise `fe_heap`."
-    D_LEADER_UNREACHABLE:
-      means: "The node tries to join through an FE that is down."
-      do: "Start that FE."
     D_LOST_LEADERSHIP:
       means: "The FE lost the leadership, so it exits and restarts."
       do: "Wait a minute. If it repeats, look for a slow metadata disk, JVM pauses or a bad network."
-    D_META_DISK:
-      means: "The metadata disk is full."
-      do: "Free some space there."
-    D_META_PARTIAL:
-      means: "The metadata is incomplete."
-      do: "Deploy: the FE joins again."
     D_META_UNREADABLE:
       means: "The metadata is damaged, another release wrote it, or the release has a bug."
       do: "Roll back to the release that ran last. For one FE, run `rejoin`. For all FEs, [deploy a newer patch](upgrade.md#if-a-release-is-bad)."
@@ -968,18 +790,12 @@ diagnoses:
     D_NOT_DEPLOYED:
       means: "The node has no container."
       do: "Deploy with the `--hosts` that `diagnose` names."
-    D_NOT_LISTENING:
-      means: "The container runs, but its process does not listen."
-      do: "Wait a minute, then read `starrocks-ha logs`."
     D_NOT_MOUNTED:
       means: "A disk or file that the container mounts is missing."
       do: "Put it back, and run `starrocks-ha start`."
     D_NOT_STARTED:
       means: "Docker could not start the container."
       do: "Fix the error that Docker reports, and deploy."
-    D_NO_ROUTE:
-      means: "The node answers, but the leader cannot reach it."
-      do: "Run `starrocks-ha doctor`."
     D_OLD_ADDRESS:
       means: "The metadata belongs to an FE with another address."
       do: "If the machine has a new address, deploy."
@@ -990,59 +806,38 @@ diagnoses:
       means: "The kernel killed the process for lack of memory."
       do: "Lower `fe_heap` and `mem_limit`, or set `resources.memory`."
     D_OPEN_FILES:
-      means: "The container may open fewer files than a BE demands."
-      do: "Raise `ulimits.nofile` to 60000 or more."
+      means: "The node may not open enough files or threads."
+      do: "Raise `ulimits.nofile` to 60000 or more, or raise `ulimits.nproc` and the machine's thread limit."
+      also: [D_THREADS]
     D_OTHER_PROCESSOR:
       means: "The image is for another processor."
       do: "Delete the container and the image there, and deploy."
     D_REVERSE_LOOKUP:
       means: "The FE waits for a reverse DNS lookup of its own address."
       do: "Add the machine's address and name to its `/etc/hosts`."
-    D_ROLE_CONFLICT:
-      means: "The role in the FE's metadata differs from its role in `SHOW FRONTENDS`."
-      do: "Run [`starrocks-ha rejoin`](repair.md)."
     D_SECOND_CLUSTER:
       means: "An FE started empty, and bootstrapped a second cluster."
       do: "Stop that FE, move aside what `status` names, and deploy."
-    D_SLOW:
-      means: "The node did not answer in time."
-      do: "Look again in a minute. Then read its logs, and restart it."
     D_SSH_REFUSED:
       means: "Nothing listens on the SSH port, or a firewall such as fail2ban rejects you."
       do: "Try from another address, start the SSH server, or correct `ssh.port`."
     D_STARTING:
-      means: "The node has just started."
-      do: "Look again in a minute."
+      means: "The node is starting or stopping, or does not answer yet."
+      do: "Look again in a minute. If it stays so, read `starrocks-ha logs`."
+      also: [D_NOT_LISTENING, D_SLOW, D_STOPPING]
     D_STOPPED:
       means: "A person or an unfinished run has stopped the node."
       do: "Run `starrocks-ha start` for that host, or finish the run."
-    D_STOPPING:
-      means: "The node is shutting down."
-      do: "Look again in a minute."
     D_STORAGE_DISK:
       means: "A BE's data disk or a compute node's cache disk is full."
       do: "Free some space. [Add a disk](disks.md) to a BE, or [shrink the cache](health-checks.md#cache-full)."
-    D_STORAGE_UNWRITABLE:
-      means: "A disk for data or metadata is full, read-only or broken."
-      do: "Look at `df -h` and `dmesg` there."
-    D_TABLETS_DAMAGED:
-      means: "The BE's tablet headers are damaged."
-      do: "Run [`starrocks-ha rejoin`](repair.md)."
-    D_THREADS:
-      means: "The kernel refuses the node another thread."
-      do: "Raise `ulimits.nproc`, or the machine's thread limit."
-    D_UNKNOWN:
-      means: "No known cause matches."
-      do: "Read `starrocks-ha logs` from the end."
     D_WAITS_TO_BE_ADDED:
       means: "The node runs, but is not registered."
       do: "Deploy, or run `starrocks-ha register`."
     D_WRONG_FE_HOST:
-      means: "`starrocks-be.env` names no FE of this cluster."
+      means: "The node tries to join through an address without a working FE of this cluster."
       do: "Stop the node, and deploy."
-    D_WRONG_HELPER:
-      means: "The FE's helper is down, or is not an FE of this cluster."
-      do: "Stop the node, and deploy."
+      also: [D_WRONG_HELPER]
     D_WRONG_MODE:
       means: "The FE started by IP address while its metadata has a name, or the reverse."
       do: "Write the hosts as `SHOW FRONTENDS` shows them."
