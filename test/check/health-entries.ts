@@ -14,7 +14,8 @@ function description(check: HealthCheck): string {
     start: 'does not count toward the quorum, and is not restarted',
   };
   const sentences = [
-    `${[warns && `Warns ${warns}`, fails && `${warns ? 'fails' : 'Fails'} ${fails}`].filter(Boolean).join(', and ')}.`,
+    warns && `Warns ${warns}.`,
+    fails && `Fails ${fails}.`,
     whyItMatters,
     {
       both: '',
