@@ -32,11 +32,6 @@ const NOT_RUN: readonly (readonly [string, string, string])[] = [
   ],
   ['github.md', 'gh auth token', NEEDS_GITHUB],
   ['github.md', 'gh secret set', NEEDS_GITHUB],
-  [
-    'machines.md',
-    'transaction/rollback',
-    'it is a sample of a hint, which the story `held-drain` runs as printed',
-  ],
   ['object-storage.md', '--cluster_snapshot', 'the stand-in cannot start from a snapshot'],
   ['pull-requests.md', 'compile.yml --ref', NEEDS_GITHUB],
   ['pull-requests.md', 'compile.yml\n', NEEDS_GITHUB],
