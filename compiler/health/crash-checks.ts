@@ -55,8 +55,8 @@ const crashCheck = (
   modes: 'both',
   code: 'D_CRASHES',
   healthyStateText: 'a process that keeps running',
-  warnsWhen: `when Docker has restarted the node ${MANY_RESTARTS} times since a deploy, a person or a boot started it, if the last restart was within the past day`,
-  failsWhen: 'if the kernel killed it for lack of memory',
+  warnsWhen: `for a day after a crash, if Docker has restarted the node ${MANY_RESTARTS} times since a deploy, a person or a boot started it`,
+  failsWhen: 'if the kernel killed the node for lack of memory',
   whyItMatters: 'Each crash fails the queries and loads that run there.',
   advice: anyOf(
     way`Run ${command('status')}, which quotes the log before the last exit.`,

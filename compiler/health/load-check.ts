@@ -48,7 +48,7 @@ export const STOPPED_LOAD: HealthCheck<'load'> = {
   subject: 'load',
   modes: 'both',
   healthyStateText: 'routine loads that run',
-  warnsWhen: `when a routine load is paused, was cancelled within about a day, or fails or lags while its newest loaded message is over ${STALLED_LOAD_MINUTES} minutes old`,
+  warnsWhen: `when a routine load is paused, or was cancelled within about a day. It also warns of a failing or lagging load whose last loaded message is over ${STALLED_LOAD_MINUTES} minutes old`,
   whyItMatters: 'Messages that expire meanwhile are lost.',
   advice: manualWay(
     'Fix the reason that `information_schema.routine_load_jobs` shows. Then run `RESUME ROUTINE LOAD`, or create a cancelled job again.',

@@ -7,9 +7,8 @@ const MISSING_MOUNT: HealthCheck<'machine'> = {
   subject: 'machine',
   modes: 'both',
   healthyStateText: 'every disk and file that its containers mount',
-  warnsWhen: 'when `/etc/fstab` lists a disk for a cache, logs or spilled rows that is not mounted',
-  failsWhen:
-    'when a node runs, and its data disk is not mounted or a file of `fe_files` or `be_files` is gone',
+  warnsWhen: 'when a disk in `/etc/fstab` for a cache, logs or spilled rows is not mounted',
+  failsWhen: 'when a running node lacks its data disk, or a file of `fe_files` or `be_files`',
   whyItMatters:
     'Without its data or a file, the node would not start again. Without another disk, it fills the root disk.',
   advice: manualWay('Mount the disk, or put the file back.', 'mount'),
