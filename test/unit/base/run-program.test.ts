@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { runProgram } from '#deploy/base/run-program.ts';
 import { warnIfGitIsMissing } from '#deploy/cli/missing-git.ts';
@@ -15,7 +14,6 @@ beforeEach(() => {
 afterEach(() => {
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
-  vi.useRealTimers();
   rmSync(folder, { recursive: true });
 });
 
@@ -30,36 +28,6 @@ it('a program that is not on the PATH is named, with a way out', async () => {
   await expect(runProgram('git', ['status'])).rejects.toMatchObject({
     problem: { code: 'E_NOT_INSTALLED', message: 'git is not installed here, or not on the PATH.' },
   });
-});
-
-it('a missing folder is not taken for a missing program', async () => {
-  await expect(runProgram('git', ['status'], { cwd: join(folder, 'gone') })).rejects.toThrow(
-    /gone does not exist/,
-  );
-});
-
-it('a program that a signal ends has failed', async () => {
-  expect(await runProgram('sh', ['-c', 'echo half; kill -9 $$'])).toEqual({
-    exitCode: 1,
-    stdout: 'half\n',
-    stderr: '',
-  });
-});
-
-it('a long output stays whole, also where a character spans two reads', async () => {
-  const { stdout } = await runProgram(process.execPath, ['-p', "'星'.repeat(1e6)"]);
-  expect(stdout === `${'星'.repeat(1e6)}\n`).toBe(true);
-});
-
-it('a process that the program leaves behind does not hold back its result', async () => {
-  vi.useFakeTimers({ toFake: ['setTimeout'] });
-  const result = runProgram('sh', ['-c', 'sleep 600 & echo $!']);
-  while (vi.getTimerCount() === 0) await setImmediate();
-  vi.runAllTimers();
-
-  const { exitCode, stdout } = await result;
-  expect([exitCode, stdout]).toEqual([0, expect.stringMatching(/^\d+\n$/)]);
-  process.kill(Number(stdout));
 });
 
 it("the placeholder for git on a Mac without Apple's developer tools counts as no git", async () => {

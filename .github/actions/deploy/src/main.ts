@@ -8,9 +8,6 @@ import { runCommandLine } from './cli/command-line.ts';
 // Send console output of libraries to standard error, so that standard output has only the command's result.
 console.log = console.info = console.debug = console.error;
 
-// Windows would otherwise start a git.exe that somebody has put into the repository.
-if (process.platform === 'win32') process.env['NoDefaultCurrentDirectoryInExePath'] = '1';
-
 const isStep =
   process.argv.length === 2 && Object.keys(process.env).some(name => name.startsWith('INPUT_'));
 void (isStep ? runAsAction() : runCommandLine());

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
+import { getExecOutput } from '@actions/exec';
 import { DeployError } from './error.ts';
 
 export interface ProgramResult {
@@ -8,13 +9,8 @@ export interface ProgramResult {
   readonly stderr: string;
 }
 
-interface ProgramOptions {
-  readonly cwd?: string;
-  readonly env?: Readonly<Record<string, string>>;
-}
-
-/** A program may leave a process behind that keeps its output open, such as the shared connection of ssh. */
-const OUTPUT_AFTER_EXIT_MS = 10_000;
+/** The exit code of `/usr/bin/env` when it cannot find the program that it is asked to run. */
+const NOT_FOUND = 127;
 
 /**
  * Runs a program of this machine, and keeps all of its output. It needs no shell: Windows has no bash.
@@ -23,17 +19,22 @@ const OUTPUT_AFTER_EXIT_MS = 10_000;
 export async function runProgram(
   program: string,
   args: readonly string[],
-  options: ProgramOptions = {},
+  options: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> } = {},
 ): Promise<ProgramResult> {
-  const result = await resultOf(program, args, options).catch((error: NodeJS.ErrnoException) => {
-    // Node reports a missing folder as it does a missing program.
-    const folder = options.cwd ?? '.';
-    if (!existsSync(folder)) throw new Error(`${program} cannot start: ${folder} does not exist.`);
+  // @actions/exec finds git.exe only with this variable, and `update` starts the new program without it.
+  if (process.platform === 'win32') process.env['PATHEXT'] ||= '.EXE';
 
-    // The search ends with EACCES if a folder of the PATH is closed to this user.
-    throw error.code === 'ENOENT' || error.code === 'EACCES' ? notOnPath(program) : error;
+  // Let /usr/bin/env search PATH. If @actions/exec searched it, it would print a line for each unreadable folder.
+  const isDirect = isAbsolute(program) || process.platform === 'win32';
+  const tool = isDirect ? program : '/usr/bin/env';
+  const toolArgs = isDirect ? [...args] : [program, ...args];
+  const execOptions = { ...options, silent: true, ignoreReturnCode: true };
+  const result = await getExecOutput(`"${tool}"`, toolArgs, execOptions).catch((error: Error) => {
+    // @actions/exec gives its errors no code.
+    throw error.message.startsWith('Unable to locate executable file') ? notOnPath(program) : error;
   });
 
+  if (result.exitCode === NOT_FOUND && /^\S*env: /.test(result.stderr)) throw notOnPath(program);
   // Every Mac has /usr/bin/git, but that file only starts the git of Apple's developer tools.
   if (result.exitCode !== 0 && /^(xcrun|xcode-select): /.test(result.stderr))
     throw notInstalled(
@@ -42,28 +43,6 @@ export async function runProgram(
     );
 
   return result;
-}
-
-function resultOf(
-  program: string,
-  args: readonly string[],
-  options: ProgramOptions,
-): Promise<ProgramResult> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
-    child.on('error', reject);
-
-    const output = { stdout: '', stderr: '' };
-    for (const name of ['stdout', 'stderr'] as const) {
-      child[name].setEncoding('utf8').on('data', (text: string) => {
-        output[name] += text;
-      });
-      child.on('exit', () => setTimeout(() => child[name].destroy(), OUTPUT_AFTER_EXIT_MS).unref());
-    }
-
-    // A program that a signal has ended has no exit code.
-    child.on('close', exitCode => resolve({ exitCode: exitCode ?? 1, ...output }));
-  });
 }
 
 /**
