@@ -173,6 +173,9 @@ const MISSING_REPLICAS: HealthCheck<'cluster'> = {
   },
 };
 
+/** The full report of a run has the statements that raise replicas, and a screen has no room for them. */
+export const PRINTED_BY_STATUS = phrase`that ${command('status', {}, { details: '' })} prints`;
+
 export const FEW_REPLICAS: HealthCheck<'cluster'> = {
   name: 'few-replicas',
   subject: 'cluster',
@@ -181,7 +184,7 @@ export const FEW_REPLICAS: HealthCheck<'cluster'> = {
   warnsWhen: 'when a partition of a table has fewer replicas than `default_replication_num`',
   whyItMatters:
     'A table with one replica is lost with its machine, and loads into one with two can stop.',
-  advice: way`To raise them, ${byHand('other', 'run the statements')} that ${command('status', {}, { details: '' })} prints.`,
+  advice: way`To raise them, ${byHand('other', 'run the statements')} ${PRINTED_BY_STATUS}.`,
   judge: ({ tablesBelowDefault, defaultReplicas }) =>
     judgeReading(tablesBelowDefault, 'the replicas of the tables', names => {
       if (names.length === 0) return null;

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { textWidth } from '#compiler/base/text-columns.ts';
+import { FEW_REPLICAS } from '#compiler/health/cluster-checks.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
@@ -177,4 +178,20 @@ test('a deploy, which has no diagnoses, gives the cause of a dead machine once',
     expect(render(report, 'never').match(/E_UNREACHABLE|expected Alive/g)).toEqual([
       'E_UNREACHABLE',
     ]);
+});
+
+test('a log that has the statements for more replicas sends nobody to another command for them', () => {
+  const finding = {
+    kind: 'few-replicas',
+    severity: 'warning',
+    node: null,
+    expected: '3 replicas',
+    found: '1',
+    ...FEW_REPLICAS.advice,
+  } as const;
+  const logOf = (more: object) =>
+    renderRunAsPlainText(report({ findings: [finding], ...more }), 'never');
+
+  expect(logOf({ statements: ['ALTER TABLE t'] })).toContain('run the statements in this report.');
+  expect(logOf({})).toContain('--details` prints');
 });

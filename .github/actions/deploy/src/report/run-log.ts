@@ -1,5 +1,6 @@
 import { type ColourMode, styledText, type TextStyle } from '#compiler/base/styled-text.ts';
 import { textWidth } from '#compiler/base/text-columns.ts';
+import { PRINTED_BY_STATUS } from '#compiler/health/cluster-checks.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import { canaryVerdictLines } from './canary-text.ts';
@@ -62,7 +63,12 @@ export function renderRunAsPlainText(
   widthLimit: TableWidthLimit = UNLIMITED_TABLE_WIDTH,
 ): string {
   const paint = (style: TextStyle, text: string) => styledText(colour, style, text);
-  const logged = (notes: readonly Note[]) => notes.map(note => renderNoteForLog(note, colour));
+  const pointedHere = (note: Note): Note =>
+    report.statements === undefined
+      ? note
+      : { ...note, hint: note.hint.replace(PRINTED_BY_STATUS.text, 'in this report') };
+  const logged = (notes: readonly Note[]) =>
+    notes.map(note => renderNoteForLog(pointedHere(note), colour));
   const verdict = verdictText(report);
   const asHeadline = (text: string): string =>
     paint(

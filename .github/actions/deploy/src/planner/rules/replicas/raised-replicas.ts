@@ -1,5 +1,6 @@
 import { abbreviateList } from '#compiler/base/message-text.ts';
-import { type Advice, byHand, command, DEPLOY, way } from '#compiler/base/way-out.ts';
+import { type Advice, byHand, DEPLOY, way } from '#compiler/base/way-out.ts';
+import { PRINTED_BY_STATUS } from '#compiler/health/cluster-checks.ts';
 import { obstaclesToRaise, type RaiseObstacle } from '../../world/by-sql/table-replicas.ts';
 import {
   type ClusterView,
@@ -37,7 +38,7 @@ export function awaitRaisedReplicasRule(view: ClusterView): PlannerDecision | nu
   return wait.kind === 'wait' ? { ...wait, optional: true } : wait;
 }
 
-const BY_HAND = way`${byHand('other', 'run the statements')} that ${command('status', {}, { details: '' })} prints.`;
+const BY_HAND = way`${byHand('other', 'run the statements')} ${PRINTED_BY_STATUS}.`;
 
 /** A table without an obstacle is left only if its statement has failed. */
 function explain(
