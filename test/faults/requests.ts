@@ -16,6 +16,8 @@ const HARMLESS = new Set(['ping', 'load', 'observe', 'logs', 'openRuns', 'releas
 interface Frame {
   readonly bytes: Buffer;
   readonly op: string;
+  /** `op`, and for `writeRecord` also its file. */
+  readonly kind: string;
   /** `activate starrocks-be`: with the service, where it is about one. */
   readonly name: string;
   readonly carries: boolean;
@@ -33,19 +35,21 @@ export function sessionFrame(arrived: Buffer): Frame | null {
   const length = HEADER_BYTES + (inside ? 0 : Number(words)) + Number(payload);
   if (arrived.length < length) return null;
   const from = inside ? head : HEADER_BYTES;
-  const [, service] =
-    /^service=(starrocks-.*)$/m.exec(arrived.toString('latin1', from, from + Number(words))) ?? [];
-  const name = service === undefined ? op : `${op} ${service}`;
-  return { bytes: arrived.subarray(0, length), op, name, carries: Number(payload) > 0 };
+  const args = arrived.toString('latin1', from, from + Number(words));
+  const [, service] = /^service=(starrocks-.*)$/m.exec(args) ?? [];
+  // A kill at one record says nothing about the others, so each record is a kind of its own.
+  const kind = op === 'writeRecord' ? `${op} ${/^file=(.*)$/m.exec(args)?.[1]}` : op;
+  const name = service === undefined ? kind : `${kind} ${service}`;
+  return { bytes: arrived.subarray(0, length), op, kind, name, carries: Number(payload) > 0 };
 }
 
 export const sessionRequest: ReadRequest = (arrived, address) => {
   const frame = sessionFrame(arrived);
   if (frame === null) return null;
-  const { bytes, op, name, carries } = frame;
+  const { bytes, op, kind, name, carries } = frame;
   return {
     bytes,
-    operation: HARMLESS.has(op) ? null : { kind: op, what: `${name} on ${address}`, carries },
+    operation: HARMLESS.has(op) ? null : { kind, what: `${name} on ${address}`, carries },
   };
 };
 
