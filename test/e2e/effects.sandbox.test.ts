@@ -45,8 +45,10 @@ function declare(
   project.commit('another cluster.yaml');
 }
 
-const kindOf = (operation: Operation): string =>
-  operation.kind === 'sql' ? operation.statement.kind : operation.kind;
+function kindOf(operation: Operation): string {
+  if (operation.kind === 'writeRecord') return `writeRecord ${operation.name}`;
+  return operation.kind === 'sql' ? operation.statement.kind : operation.kind;
+}
 
 /** Deploys, and checks that every operation did what the model says. @returns the kinds of the operations, in order */
 async function deployed(input: Partial<RunInput> = {}): Promise<string[]> {
@@ -57,8 +59,8 @@ async function deployed(input: Partial<RunInput> = {}): Promise<string[]> {
   return trace.map(one => kindOf(one.operation));
 }
 
-const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
-const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
+const LEAVES = ['writeRecord blacklisted', 'addToBlacklist', 'awaitLoads'];
+const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeRecord blacklisted'];
 
 const addresses = (...indexes: readonly number[]): string[] =>
   indexes.map(index => host(index).address);
@@ -108,9 +110,11 @@ describe("each operation changes the machines and the node list as the planner's
     expect(trace.filter(one => !one.answered).map(one => one.operation)).toMatchObject([
       { kind: 'activate', host: host(1).address, service: 'starrocks-be' },
       // The run still holds two locks, so it takes the BE off the blacklist. The note on the machine needs the third.
-      { kind: 'writeBlacklisted', host: host(1).address, frontends: [] },
+      { kind: 'writeRecord', name: 'blacklisted', host: host(1).address, value: [] },
     ]);
-    expect(await deployed()).toEqual(expect.arrayContaining(['activate', 'writeBlacklisted']));
+    expect(await deployed()).toEqual(
+      expect.arrayContaining(['activate', 'writeRecord blacklisted']),
+    );
   });
 
   it('when the cluster grows by a machine', async () => {
@@ -215,7 +219,7 @@ describe("each operation changes the machines and the node list as the planner's
     const kinds = [
       'stage',
       'pull',
-      'writeSwitches',
+      'writeRecord switches',
       'setSwitches',
       'createImage',
       'copyMetadata',

@@ -17,7 +17,11 @@ export const exchangesOfRestart = (...services: readonly string[]): string[] => 
   'stage + observe',
   ...services.flatMap(service =>
     service.endsWith('-be')
-      ? ['writeBlacklisted', `activate ${service} + observe`, 'writeBlacklisted + observe']
+      ? [
+          'writeRecord blacklisted',
+          `activate ${service} + observe`,
+          'writeRecord blacklisted + observe',
+        ]
       : [`activate ${service} + observe`],
   ),
   'record + release',

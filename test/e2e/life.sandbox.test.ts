@@ -43,7 +43,7 @@ const host = (index: number): SandboxHost => cluster.host(index);
 function changing(...services: string[]): string[] {
   const all = exchangesOfRestart(...services);
   expect(
-    all.filter(asked => !asked.startsWith('writeBlacklisted')).length / services.length,
+    all.filter(asked => !asked.startsWith('writeRecord blacklisted')).length / services.length,
   ).toBeLessThanOrEqual(6);
   return all;
 }

@@ -18,7 +18,11 @@ it('no BE stays blacklisted, wherever the runs that restart it are killed', {
   const covered = new Set<string>();
   const { failures } = await killAtEveryKind(stage, changeNamed('config change of a BE'), covered);
   expect(failures).toEqual([]);
-  const kinds = ['writeBlacklisted', 'SQL ADD BACKEND BLACKLIST', 'SQL DELETE BACKEND BLACKLIST'];
+  const kinds = [
+    'writeRecord blacklisted',
+    'SQL ADD BACKEND BLACKLIST',
+    'SQL DELETE BACKEND BLACKLIST',
+  ];
   expect([...covered]).toEqual(
     expect.arrayContaining(kinds.flatMap(kind => [`${kind}: before`, `${kind}: after`])),
   );

@@ -1,6 +1,7 @@
 /** The records of nodes as machines have them. Never edit a sample: a new format gets a new one. */
+import type { NodeRecordName } from '#deploy/planner/world/machines/node-records.ts';
 
-export interface NodeRecordSample {
+interface NodeRecordSample {
   /** Below deploy_dir. */
   readonly path: string;
   readonly text: string;
@@ -81,7 +82,7 @@ reads_newer true
     text: 'format 1 10.0.9.9 fd00::9\n',
     observed: inBeData({ readers_without_login: ['10.0.9.9', 'fd00::9'] }),
   },
-} satisfies Record<string, NodeRecordSample>;
+} satisfies Record<NodeRecordName, NodeRecordSample>;
 
 /** Earlier versions, start scripts or other operations write these. */
 export const SAMPLES_TO_READ: readonly NodeRecordSample[] = [

@@ -1,8 +1,13 @@
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
+import { stateKey } from '#deploy/planner/prove/state-key.ts';
+import type { NodeRecordName } from '#deploy/planner/world/machines/node-records.ts';
+import { worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import type { World } from '#deploy/planner/world/world.ts';
 import { NO_CACHED_FACTS } from '#deploy/remote/machine/observation/observation.ts';
 import type { SessionOperation } from '#deploy/remote/machine/session/requests.ts';
 import { type MachineSession, openMachineSession } from '#deploy/remote/machine/session/session.ts';
 import { newSshCounters } from '#deploy/remote/ssh/counters.ts';
+import { cluster as clusterOf, deployed, machineOf } from '../planner/plan/worlds.ts';
 import { cluster, describeOnMachines, Machine, shells } from '../remote/machine/machine.ts';
 import {
   NODE_RECORD_SAMPLES,
@@ -11,7 +16,7 @@ import {
   SAMPLES_TO_READ,
 } from './node-record-samples.ts';
 
-const host = '127.0.0.77';
+const host = '10.0.0.1';
 const service = 'starrocks-be';
 
 interface Writing {
@@ -24,75 +29,132 @@ interface Writing {
   readonly claims?: string;
 }
 
-const WRITINGS: Readonly<Record<keyof typeof NODE_RECORD_SAMPLES, Writing>> = {
+const WRITINGS: Readonly<Record<NodeRecordName, Writing>> = {
   switches: {
     operation: {
-      kind: 'writeSwitches',
+      kind: 'writeRecord',
+      name: 'switches',
       host,
-      switches: SAMPLE_SETTINGS,
-      unhealthy_tablets_before: 3,
-      reads_newer_journal: true,
+      value: {
+        switches: SAMPLE_SETTINGS,
+        unhealthy_tablets_before: 3,
+        reads_newer_journal: true,
+      },
     },
     deletion: {
-      kind: 'writeSwitches',
+      kind: 'writeRecord',
+      name: 'switches',
       host,
-      switches: null,
-      unhealthy_tablets_before: null,
-      reads_newer_journal: false,
+      value: {
+        switches: null,
+        unhealthy_tablets_before: null,
+        reads_newer_journal: false,
+      },
     },
   },
   'image-guard': {
     operation: {
-      kind: 'writeImageGuard',
+      kind: 'writeRecord',
+      name: 'image-guard',
       host,
-      guard: { own_setting: true, newer_writer: '4.1.8' },
+      value: { own_setting: true, newer_writer: '4.1.8' },
     },
-    deletion: { kind: 'writeImageGuard', host, guard: null },
+    deletion: { kind: 'writeRecord', name: 'image-guard', host, value: null },
     flushes: 'state/fe/image-guard state/fe',
     claims: 'state/fe/',
   },
   'load-limit': {
     operation: {
-      kind: 'writeLoadLimit',
+      kind: 'writeRecord',
+      name: 'load-limit',
       host,
-      limit: { percent: 80, reserve_bytes: 50 * 2 ** 30 },
+      value: { percent: 80, reserve_bytes: 50 * 2 ** 30 },
     },
     claims: 'state/fe/',
   },
   canary: {
     operation: {
-      kind: 'writeCanary',
+      kind: 'writeRecord',
+      name: 'canary',
       host,
-      canary: { version: '4.1.9', hosts: ['10.0.0.3', 'fd00::a'], was_worse: ['It crashed.'] },
+      value: { version: '4.1.9', hosts: ['10.0.0.3', 'fd00::a'], was_worse: ['It crashed.'] },
     },
-    deletion: { kind: 'writeCanary', host, canary: null },
+    deletion: { kind: 'writeRecord', name: 'canary', host, value: null },
     claims: 'state/fe/',
   },
   uncompared: {
-    operation: { kind: 'writeUncompared', host, endpoints: ['10.0.0.1:9050', '[fd00::2]:9150'] },
-    deletion: { kind: 'writeUncompared', host, endpoints: [] },
+    operation: {
+      kind: 'writeRecord',
+      name: 'uncompared',
+      host,
+      value: ['10.0.0.1:9050', '[fd00::2]:9150'],
+    },
+    deletion: { kind: 'writeRecord', name: 'uncompared', host, value: [] },
     flushes: '-f state/fe/uncompared',
   },
-  'newest-release': { operation: { kind: 'writeNewestRelease', host, release: '4.1.8' } },
+  'newest-release': {
+    operation: { kind: 'writeRecord', name: 'newest-release', host, value: '4.1.8' },
+  },
   draining: {
-    operation: { kind: 'writeDrain', host, service, tablet_count: 120 },
-    deletion: { kind: 'writeDrain', host, service, tablet_count: null },
+    operation: {
+      kind: 'writeRecord',
+      name: 'draining',
+      host,
+      service,
+      value: { initial_tablet_count: 120, elapsed_seconds: 0 },
+    },
+    deletion: { kind: 'writeRecord', name: 'draining', host, service, value: null },
   },
   blacklisted: {
-    operation: { kind: 'writeBlacklisted', host, service, frontends: ['10.0.0.1', '10.0.0.2'] },
-    deletion: { kind: 'writeBlacklisted', host, service, frontends: [] },
+    operation: {
+      kind: 'writeRecord',
+      name: 'blacklisted',
+      host,
+      service,
+      value: ['10.0.0.1', '10.0.0.2'],
+    },
+    deletion: { kind: 'writeRecord', name: 'blacklisted', host, service, value: [] },
   },
   readers: {
-    operation: { kind: 'writeReaders', host, service, readers: ['10.0.9.9', 'fd00::9'] },
-    deletion: { kind: 'writeReaders', host, service, readers: [] },
+    operation: {
+      kind: 'writeRecord',
+      name: 'readers',
+      host,
+      service,
+      value: ['10.0.9.9', 'fd00::9'],
+    },
+    deletion: { kind: 'writeRecord', name: 'readers', host, service, value: [] },
     claims: 'state/be/',
   },
 };
 
 const writtenSamples = Object.entries(NODE_RECORD_SAMPLES).map(([name, sample]) => ({
   ...sample,
-  ...WRITINGS[name as keyof typeof WRITINGS],
+  ...WRITINGS[name as NodeRecordName],
 }));
+
+describe('in the simulation,', () => {
+  const desired = clusterOf([{}]);
+  const before = deployed(desired);
+  const keyOf = (world: World): string => stateKey(desired, { world, downMachinesByAddress: {} });
+
+  it.each(writtenSamples)(
+    '$path has the value that a machine reports',
+    ({ operation, observed }) => {
+      const after = worldAfterOperation(operation, desired, before);
+
+      expect(machineOf(after, host)).toMatchObject(observed);
+    },
+  );
+
+  it('each record but that of a drain makes a new state for the proof', () => {
+    const unnoticed = writtenSamples.filter(
+      ({ operation }) => keyOf(worldAfterOperation(operation, desired, before)) === keyOf(before),
+    );
+
+    expect(unnoticed.map(({ path }) => path)).toEqual(['state/be/draining']);
+  });
+});
 
 describeOnMachines(shells, 'the records of nodes, with', shell => {
   let machine: Machine;

@@ -1,12 +1,8 @@
 /** Files as machines have them. Never edit a sample: a new format gets a new one. */
 import { describe, expect, it } from 'vitest';
 import { newestRestoreRecord } from '#deploy/features/backup/decide/restore-record.ts';
+import { parseFeData } from '#deploy/remote/machine/disks/stored-data.ts';
 import { parseOpenRuns } from '#deploy/remote/machine/records/open-runs.ts';
-import {
-  parseCanary,
-  parseImageGuard,
-  parseReleaseHistory,
-} from '#deploy/remote/machine/releases/release-records.ts';
 import { NodeSecrets } from '#deploy/remote/machine/settings/node-secrets.ts';
 import type { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import type { RunOptions } from '#deploy/run/run-state.ts';
@@ -75,29 +71,28 @@ describe('format 1 still opens:', () => {
     expect([outdatedAt('first'), outdatedAt('third')]).toEqual([['LDAP'], []]);
   });
 
-  /** observe.sh puts a word before each line of a file. */
-  const observed = (word: string, text: string): string => text.replaceAll(/^/gm, `${word} `);
+  /** Reads a file of an FE from the lines that observe.sh prints for it. */
+  const observed = (file: string, text: string) =>
+    parseFeData(`record ${file}\n${text.replaceAll(/^/gm, `record ${file} `)}`, 0);
 
   it('the image guard', () => {
-    const facts = `guarded\n${observed('guard', 'format 1\nown true\nwriter 4.1.8')}`;
-    expect(parseImageGuard(facts)).toEqual({
-      image_guard: { own_setting: true, newer_writer: '4.1.8' },
-    });
+    const { state } = observed('image-guard', 'format 1\nown true\nwriter 4.1.8');
+    expect(state.image_guard).toEqual({ own_setting: true, newer_writer: '4.1.8' });
   });
 
   it('the newest release that the cluster has run', () => {
-    const metadata = { cluster_id: '17', image_journal_id: 100 };
-    expect(parseReleaseHistory(observed('ran', 'format 1\nnewest 4.1.8'), metadata)).toEqual({
-      newest_release_run: '4.1.8',
-    });
+    const { newest_release_run } = observed('starrocks-ha.release', 'format 1\nnewest 4.1.8');
+    expect(newest_release_run).toBe('4.1.8');
   });
 
   it('the canary', () => {
-    expect(parseCanary(observed('canary', 'format 1\nrelease 4.1.9\nhost 10.0.0.3'))).toEqual({
-      canary: { version: '4.1.9', hosts: ['10.0.0.3'] },
+    const canaryIn = (text: string) => observed('canary', text).state.canary;
+    const canary = { version: '4.1.9', hosts: ['10.0.0.3'] };
+
+    expect(canaryIn('format 1\nrelease 4.1.9\nhost 10.0.0.3')).toEqual(canary);
+    expect(canaryIn('format 1\nrelease 4.1.9\nhost 10.0.0.3\nworse It crashed.')).toEqual({
+      ...canary,
+      was_worse: ['It crashed.'],
     });
-    expect(
-      parseCanary(observed('canary', 'format 1\nrelease 4.1.9\nhost 10.0.0.3\nworse It crashed.')),
-    ).toEqual({ canary: { version: '4.1.9', hosts: ['10.0.0.3'], was_worse: ['It crashed.'] } });
   });
 });

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { knownValue } from '#compiler/base/known-or-unknown.ts';
 import type { Plan } from '#deploy/planner/plan/plan.ts';
 import { machineOperations } from '#deploy/planner/world/machine-operations.ts';
+import { NODE_RECORDS } from '#deploy/planner/world/machines/node-records.ts';
 import type { Operation } from '#deploy/planner/world/operation.ts';
 import { SQL_STATEMENT_KINDS } from '#deploy/planner/world/sql-operations.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -48,19 +49,21 @@ it('a deploy that has only prepared records no commit', async () =>
   ]));
 
 it('beside an activation, which records the commit itself, only the parts of a restart need no record', async () => {
-  const operations: { kind: string; statement?: { kind: string } }[] = [
+  const operations: { kind: string; name?: string; statement?: { kind: string } }[] = [
     ...Object.keys(machineOperations).map(kind => ({ kind })),
+    ...Object.keys(NODE_RECORDS).map(name => ({ kind: 'writeRecord', name })),
     ...SQL_STATEMENT_KINDS.map(kind => ({ kind: 'sql', statement: { kind } })),
   ];
   const unrecorded: string[] = [];
   for (const operation of operations) {
     const events = await eventsInPlan([{ kind: 'activate' }], [operation]);
-    if (!events.includes('record')) unrecorded.push((operation.statement ?? operation).kind);
+    if (!events.includes('record'))
+      unrecorded.push(operation.name ?? (operation.statement ?? operation).kind);
   }
 
   const partsOfRestart = [
     'activate',
-    'writeBlacklisted',
+    'blacklisted',
     'addToBlacklist',
     'awaitLoads',
     'removeFromBlacklist',

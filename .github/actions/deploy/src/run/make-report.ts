@@ -36,6 +36,7 @@ import {
   type ExpectedMemberChanges,
   expectedMemberChanges,
 } from '../planner/world/nodes/member-rows.ts';
+import { writesRecord } from '../planner/world/operation.ts';
 import {
   statementsToRaiseReplicas,
   tablesBelowDefaultReplicas,
@@ -589,7 +590,7 @@ function readmissionDetector(): (step: Step) => boolean {
   const blacklisted = new Set<string>();
   return ({ action, operations }) => {
     const keys = operations.flatMap(operation =>
-      operation.kind === 'writeBlacklisted' ? nodeKey(operation.host, operation.service) : [],
+      writesRecord(operation, 'blacklisted') ? nodeKey(operation.host, operation.service) : [],
     );
     if (action === 'readmit') return keys.every(key => blacklisted.has(key));
     for (const key of keys) blacklisted.add(key);

@@ -9,6 +9,7 @@ import {
   STARROCKS_LOAD_LIMIT,
 } from '#deploy/planner/world/disks/load-limit.ts';
 import { dataPathsOf } from '#deploy/planner/world/nodes/placement.ts';
+import { writesRecord } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { cluster, deployed, everything, plannedSteps, withMachine } from '../../plan/worlds.ts';
 
@@ -35,8 +36,8 @@ const limitsSavedIn = (world: World): string[] =>
   plannedSteps(three, world)
     .flatMap(({ operations }) => operations)
     .flatMap(one =>
-      one.kind === 'writeLoadLimit'
-        ? `${one.host} ${one.limit.percent} ${one.limit.reserve_bytes / GIB}`
+      writesRecord(one, 'load-limit') && one.value !== null
+        ? `${one.host} ${one.value.percent} ${one.value.reserve_bytes / GIB}`
         : [],
     );
 
@@ -99,7 +100,7 @@ describe('the limit for full disks', () => {
     const [step] = plannedSteps(three, withDisks(1000, 1000, 40));
     expect(step?.operations).toMatchObject([
       { statement: { kind: 'setLoadLimit', limit: { percent: 80 } } },
-      { kind: 'writeLoadLimit' },
+      { kind: 'writeRecord', name: 'load-limit' },
     ]);
   });
 

@@ -5,6 +5,7 @@ import { simulateRun } from '#deploy/planner/plan/plan.ts';
 import { filesReplaceableWithoutRestart } from '#deploy/planner/rules/settings/without-restart.ts';
 import { httpLoginDeviations } from '#deploy/planner/verify/http-login.ts';
 import { readOnlyView } from '#deploy/planner/world/cluster-view.ts';
+import { writesRecord } from '#deploy/planner/world/operation.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {
   cluster,
@@ -60,7 +61,7 @@ const notes = (desired: ClusterJson, world: World, request = everything): string
   plannedSteps(desired, meets(desired, world), request)
     .flatMap(({ operations }) => operations)
     .flatMap(operation => {
-      if (operation.kind === 'writeReaders') return `${operation.host}: ${operation.readers}`;
+      if (writesRecord(operation, 'readers')) return `${operation.host}: ${operation.value}`;
       if (operation.kind === 'writeMetricsLogin') return operation.login;
       return operation.kind === 'sql' && /User$/.test(operation.statement.kind)
         ? operation.statement.kind

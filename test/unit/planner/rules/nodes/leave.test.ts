@@ -88,7 +88,7 @@ describe('a BE that is removed from cluster.yaml', () => {
     const world = withTablets(becomes(three, four), '10.0.0.4', 12);
     const { waves, worldAfter } = simulateRun(three, world, everything);
     expect(waves.map(wave => wave.steps.map(step => step.operations.map(one => one.kind)))).toEqual(
-      [[['writeDrain', 'sql']], [['stop', 'removeContainer', 'retire', 'sql']]],
+      [[['writeRecord', 'sql']], [['stop', 'removeContainer', 'retire', 'sql']]],
     );
     expect(story(three, world)).toEqual([
       ['drain starrocks-be on 10.0.0.4'],

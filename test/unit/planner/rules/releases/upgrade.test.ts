@@ -6,7 +6,11 @@ import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { updateFeData, withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { buildView } from '#deploy/planner/world/cluster-view.ts';
-import { type Operation, worldAfterOperation } from '#deploy/planner/world/operation.ts';
+import {
+  type Operation,
+  worldAfterOperation,
+  writesRecord,
+} from '#deploy/planner/world/operation.ts';
 import type { SettingsOverriddenForUpgrade } from '#deploy/planner/world/releases/upgrade-overrides.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
@@ -135,9 +139,9 @@ describe('an upgrade', () => {
 
   it('saves the tablet balancing settings on every FE, and restores them at the end', () => {
     const world = withSwitches(running, usual);
-    const written = operations(world).filter(one => one.kind === 'writeSwitches');
-    expect(written.slice(0, 3).map(one => one.switches)).toEqual([usual, usual, usual]);
-    expect(written.slice(3).map(one => one.switches)).toEqual([null, null, null]);
+    const written = operations(world).filter(one => writesRecord(one, 'switches'));
+    expect(written.slice(0, 3).map(one => one.value.switches)).toEqual([usual, usual, usual]);
+    expect(written.slice(3).map(one => one.value.switches)).toEqual([null, null, null]);
     expect(switched(world).at(0)).toEqual(none);
     expect(switched(world).at(-1)).toEqual(usual);
     expect(
@@ -332,8 +336,8 @@ describe('an upgrade', () => {
     const killed = withSaved(withSwitches(running, none), usual);
     expect(
       operations(killed)
-        .filter(one => one.kind === 'writeSwitches')
-        .map(one => one.switches),
+        .filter(one => writesRecord(one, 'switches'))
+        .map(one => one.value.switches),
     ).toEqual([null, null, null]);
     expect(switched(killed).at(-1)).toEqual(usual);
   });
@@ -607,7 +611,7 @@ describe('a BE setting that writes data which the older release series cannot re
 describe('a downgrade to an older series', () => {
   const written = (world: World, desired = three) =>
     operations(meets(desired, world), desired).flatMap(one =>
-      one.kind === 'writeSwitches' ? [one.reads_newer_journal] : [],
+      writesRecord(one, 'switches') ? [one.value.reads_newer_journal] : [],
     );
 
   it('makes the FEs ignore unknown journal entries until they have written a new checkpoint', () => {

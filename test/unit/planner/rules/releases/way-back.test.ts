@@ -235,7 +235,7 @@ describe('an upgrade', () => {
     );
     expect(step?.operations).toMatchObject([
       { kind: 'refresh', only_paths: [script.path] },
-      { kind: 'writeImageGuard' },
+      { kind: 'writeRecord', name: 'image-guard' },
     ]);
   });
 

@@ -68,8 +68,11 @@ const noted = (world: World, host: string, blacklisted_on_fes: string[]): World 
 /** A run was killed after it had taken this BE out. */
 const leftOut = (world: World, host: string): World => listed(noted(world, host, all), host, all);
 
-const kindOf = (operation: Operation): string =>
-  operation.kind === 'sql' ? operation.statement.kind : operation.kind;
+function kindOf(operation: Operation): string {
+  if (operation.kind === 'writeRecord') return `writeRecord ${operation.name}`;
+  return operation.kind === 'sql' ? operation.statement.kind : operation.kind;
+}
+
 const kindsOf = (desired: ClusterJson, world: World, request = everything) =>
   plannedSteps(desired, world, request).map(({ operations }) => operations.map(kindOf));
 const entriesOf = ({ blacklists_by_fe = {} }: World) =>
@@ -86,8 +89,8 @@ const clientsOf = (desired: ClusterJson, world: World) =>
     ({ clients }) => clients,
   );
 
-const LEAVES = ['writeBlacklisted', 'addToBlacklist', 'awaitLoads'];
-const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeBlacklisted'];
+const LEAVES = ['writeRecord blacklisted', 'addToBlacklist', 'awaitLoads'];
+const RETURNS = ['removeFromBlacklist', 'awaitLoads', 'writeRecord blacklisted'];
 
 describe('before its planned stop, a BE or compute node', () => {
   it('is blacklisted, and is taken off the blacklist before the next BE stops', () => {
@@ -130,7 +133,7 @@ describe('before its planned stop, a BE or compute node', () => {
       ...LEAVES,
       'stop',
       'removeFromBlacklist',
-      'writeBlacklisted',
+      'writeRecord blacklisted',
     ]);
     expect(entriesOf(makePlan(plain, running, request).worldAfter)).toEqual([]);
   });

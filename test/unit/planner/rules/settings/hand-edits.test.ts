@@ -123,7 +123,7 @@ describe('a hand edit', () => {
     expect(planned(world)).toEqual(['E_SETTING_DRIFT']);
     const service = edit === heap ? 'starrocks-fe' : 'starrocks-be';
     const restart = { intent: 'restart', hosts: new Set([HOST]), service } as const;
-    const operations = planned(world, plain, restart).filter(kind => kind !== 'writeBlacklisted');
+    const operations = planned(world, plain, restart).filter(kind => kind !== 'writeRecord');
     expect(operations).toEqual(['stage', 'refresh', 'restart']);
     expect(planned(makePlan(plain.desired.cluster, world, restart).worldAfter)).toEqual([]);
     const limits = { maxFaults: 1, maxStates: 3000, safetyOnly: true };

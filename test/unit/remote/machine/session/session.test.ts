@@ -872,11 +872,14 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       UPGRADE_SETTING_NAMES.map((key, at) => [key, at < 2 ? '500' : 'false']),
     ) as SettingsOverriddenForUpgrade;
     await s.run({
-      kind: 'writeSwitches',
+      kind: 'writeRecord',
+      name: 'switches',
       host: at,
-      switches,
-      unhealthy_tablets_before: 3,
-      reads_newer_journal: true,
+      value: {
+        switches,
+        unhealthy_tablets_before: 3,
+        reads_newer_journal: true,
+      },
     });
     expect(m.read('state/fe/switches')).toBe(
       'tablet_sched_max_scheduling_tablets 500\ntablet_sched_max_balancing_tablets 500\n' +
@@ -884,18 +887,24 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
         'metadata_ignore_unknown_operation_type false\nunhealthy 3\nreads_newer true\n',
     );
     await s.run({
-      kind: 'writeSwitches',
+      kind: 'writeRecord',
+      name: 'switches',
       host: at,
-      switches: null,
-      unhealthy_tablets_before: null,
-      reads_newer_journal: false,
+      value: {
+        switches: null,
+        unhealthy_tablets_before: null,
+        reads_newer_journal: false,
+      },
     });
     await s.run({
-      kind: 'writeSwitches',
+      kind: 'writeRecord',
+      name: 'switches',
       host: at,
-      switches: null,
-      unhealthy_tablets_before: null,
-      reads_newer_journal: false,
+      value: {
+        switches: null,
+        unhealthy_tablets_before: null,
+        reads_newer_journal: false,
+      },
     });
     expect(m.read('state/fe/switches')).toBeNull();
   });
@@ -903,12 +912,24 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
   it('records the start time and tablet count of a decommission, and deletes the record again', async () => {
     const m = machine(shell);
     const s = await locked(m);
-    await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablet_count: 120 });
+    await s.run({
+      kind: 'writeRecord',
+      name: 'draining',
+      host: at,
+      service: 'starrocks-be',
+      value: { initial_tablet_count: 120, elapsed_seconds: 0 },
+    });
     expect(m.read('state/be/draining')).toMatch(/^120 \d{10}\n$/);
     expect((await s.observe()).be['starrocks-be']?.drain).toMatchObject({
       initial_tablet_count: 120,
     });
-    await s.run({ kind: 'writeDrain', host: at, service: 'starrocks-be', tablet_count: null });
+    await s.run({
+      kind: 'writeRecord',
+      name: 'draining',
+      host: at,
+      service: 'starrocks-be',
+      value: null,
+    });
     expect(m.read('state/be/draining')).toBeNull();
     expect((await s.observe()).be['starrocks-be']?.drain).toBeUndefined();
   });
@@ -917,7 +938,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     const m = machine(shell);
     const s = await locked(m);
     const limit = { percent: 80, reserve_bytes: 50 * 2 ** 30 };
-    await s.run({ kind: 'writeLoadLimit', host: at, limit });
+    await s.run({ kind: 'writeRecord', name: 'load-limit', host: at, value: limit });
     expect(m.read('state/fe/load-limit')).toBe('format 1 80 53687091200\n');
     expect((await s.observe()).fe.state.load_limit).toEqual(limit);
   });
@@ -925,9 +946,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
   it('records the BEs that a recovery has not compared, and deletes the record again', async () => {
     const s = await locked(machine(shell));
     const endpoints = ['10.0.0.1:9050', '[fd00::2]:9150'];
-    await s.run({ kind: 'writeUncompared', host: at, endpoints });
+    await s.run({ kind: 'writeRecord', name: 'uncompared', host: at, value: endpoints });
     expect((await s.observe()).fe.state.uncompared_backends).toEqual(endpoints);
-    await s.run({ kind: 'writeUncompared', host: at, endpoints: [] });
+    await s.run({ kind: 'writeRecord', name: 'uncompared', host: at, value: [] });
     expect((await s.observe()).fe.state.uncompared_backends).toBeUndefined();
   });
 
@@ -950,10 +971,11 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
     );
 
     await s.run({
-      kind: 'writeBlacklisted',
+      kind: 'writeRecord',
+      name: 'blacklisted',
       host: at,
       service,
-      frontends: ['10.0.0.1', '10.0.0.2'],
+      value: ['10.0.0.1', '10.0.0.2'],
     });
     expect(m.read('state/be/blacklisted')).toBe('10.0.0.1 10.0.0.2\n');
 
@@ -987,14 +1009,14 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       { own_setting: false },
       { own_setting: true, newer_writer: '4.2.0-rc01' },
     ]) {
-      await s.run({ kind: 'writeImageGuard', host: at, guard });
+      await s.run({ kind: 'writeRecord', name: 'image-guard', host: at, value: guard });
       expect((await s.observe()).fe).toMatchObject({
         image_journal_id: null,
         state: { image_guard: guard },
       });
     }
     expect(m.read('state/fe/image-guard')).toBe('format 1\nown true\nwriter 4.2.0-rc01\n');
-    await s.run({ kind: 'writeImageGuard', host: at, guard: null });
+    await s.run({ kind: 'writeRecord', name: 'image-guard', host: at, value: null });
     expect((await s.observe()).fe.state.image_guard).toBeUndefined();
   });
 
@@ -1152,7 +1174,7 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       metadata('meta.copy-20260103T000000Z-4.2.1', 7, 90);
       metadata('meta.copy-of-mine', 7, 20);
       const s = await locked(m);
-      await s.run({ kind: 'writeNewestRelease', host: at, release: '4.1.8' });
+      await s.run({ kind: 'writeRecord', name: 'newest-release', host: at, value: '4.1.8' });
       await s.run(copy);
       expect((await s.observe()).fe).toMatchObject({
         cluster_id: '7',
@@ -1174,9 +1196,9 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
         hosts: ['10.0.0.2', 'fd00::a', 'be-3.internal'],
         was_worse: ['fd00::a/starrocks-be holds 60 % of its memory.'],
       };
-      await s.run({ kind: 'writeCanary', host: at, canary });
+      await s.run({ kind: 'writeRecord', name: 'canary', host: at, value: canary });
       expect((await s.observe()).fe.state.canary).toEqual(canary);
-      await s.run({ kind: 'writeCanary', host: at, canary: null });
+      await s.run({ kind: 'writeRecord', name: 'canary', host: at, value: null });
       expect((await s.observe()).fe.state.canary).toBeUndefined();
     });
 
@@ -1184,7 +1206,12 @@ describeOnMachines(shells, "a deploy's shell session on a machine with", shell =
       const m = machine(shell);
       filled(m);
       const s = await locked(m);
-      await s.run({ kind: 'writeImageGuard', host: at, guard: { own_setting: false } });
+      await s.run({
+        kind: 'writeRecord',
+        name: 'image-guard',
+        host: at,
+        value: { own_setting: false },
+      });
       writeFileSync(join(m.deploy, 'state/fe/has-written'), '');
       expect((await s.observe()).fe.state.has_written_under_guard).toBe(true);
       await s.run(copy);

@@ -15,7 +15,7 @@ import {
 import { worldAfterHeartbeats } from '../world/cluster-model.ts';
 import { isVoter, majority } from '../world/nodes/member-rows.ts';
 import type { FrontendRow } from '../world/nodes/status-rows.ts';
-import { type Operation, worldAfterOperation } from '../world/operation.ts';
+import { type Operation, worldAfterOperation, writesRecord } from '../world/operation.ts';
 import { releaseInVersion } from '../world/releases/image-releases.ts';
 import {
   findNodeContainer,
@@ -69,7 +69,7 @@ function concernsWriters(operation: Operation): boolean {
   const startsFrontend =
     (operation.kind === 'activate' || operation.kind === 'restart') &&
     operation.service === 'starrocks-fe';
-  return startsFrontend || operation.kind === 'writeImageGuard';
+  return startsFrontend || writesRecord(operation, 'image-guard');
 }
 
 const rowsOf = ({ cluster }: World): readonly FrontendRow[] =>

@@ -7,6 +7,7 @@ import type { BeData, FeData } from '../world/disks/node-data.ts';
 import type { InstalledFilter } from '../world/firewall/packet-filter.ts';
 import { listedLoads } from '../world/loads/load-jobs.ts';
 import { loadRecordOf } from '../world/loads/load-record.ts';
+import { decisiveRecordFields } from '../world/machines/node-records.ts';
 import type { Container, ObservedMachine } from '../world/machines/observed-machine.ts';
 import { missesHeartbeats, newestHeartbeat } from '../world/nodes/member-rows.ts';
 import type { BackendRow, ClusterStatusRows, FrontendRow } from '../world/nodes/status-rows.ts';
@@ -184,25 +185,27 @@ const containerText = (container: Container): string =>
     .map(String)
     .join('');
 
-const frontendDataText = ({ state, ...fe }: FeData): string =>
+const FE_STATE_RECORD_FIELDS = decisiveRecordFields('fe-state');
+const FE_METADATA_RECORD_FIELDS = decisiveRecordFields('fe-metadata');
+const BE_RECORD_FIELDS = decisiveRecordFields('be-state');
+
+const recordsText = <Data>(data: Data, fields: readonly (keyof Data)[]): string =>
+  JSON.stringify(fields.map(field => data[field]));
+
+const frontendDataText = (fe: FeData): string =>
   [
     fe.metadata[0],
     fe.node_name,
     fe.role,
     fe.recovery,
-    Number(state.joined_cluster_id !== null),
-    Number(state.joining),
-    Number(state.founding),
-    Number(state.metadata_refused),
-    state.peers,
-    state.uncompared_backends ?? '',
+    Number(fe.state.joined_cluster_id !== null),
+    Number(fe.state.joining),
+    Number(fe.state.founding),
+    Number(fe.state.metadata_refused),
+    fe.state.peers,
     fe.image_journal_id,
-    state.settings_before_upgrade === null ? '' : Object.values(state.settings_before_upgrade),
-    Number(state.reads_newer_journal === true),
-    Object.values(state.image_guard ?? {}),
-    Object.values(state.canary ?? {}),
-    Object.values(state.load_limit ?? {}),
-    fe.newest_release_run ?? '',
+    recordsText(fe.state, FE_STATE_RECORD_FIELDS),
+    recordsText(fe, FE_METADATA_RECORD_FIELDS),
     fe.metadata_copies?.at(-1)?.release ?? '',
   ]
     .map(String)
@@ -213,9 +216,8 @@ const backendDataText = (data: BeData | undefined): string =>
     data?.storage[0],
     Number(data?.joined_cluster_id !== null),
     data?.lost_folders?.length ?? '',
-    data?.blacklisted_on_fes ?? '',
     data?.is_unclaimed ?? '',
-    data?.readers_without_login ?? '',
+    data === undefined ? '' : recordsText(data, BE_RECORD_FIELDS),
   ]
     .map(String)
     .join('');

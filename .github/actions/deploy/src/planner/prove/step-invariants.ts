@@ -11,7 +11,7 @@ import {
   servicePlacementsOf,
 } from '../world/nodes/placement.ts';
 import { type BackendRow, isBackendAt } from '../world/nodes/status-rows.ts';
-import type { Operation } from '../world/operation.ts';
+import { type Operation, type RecordOperation, writesRecord } from '../world/operation.ts';
 import { releaseInImage } from '../world/releases/image-releases.ts';
 import { type Step, stepTitle } from '../world/step.ts';
 import { findNodeContainer, findReachedMachine, nodeKey, type World } from '../world/world.ts';
@@ -95,7 +95,7 @@ export function blacklistViolations(
   world: World,
   operation: Operation,
 ): string[] {
-  if (operation.kind === 'writeBlacklisted')
+  if (writesRecord(operation, 'blacklisted'))
     return blacklistNoteViolations(desired, world, operation);
   if (operation.kind !== 'sql' || !('frontends' in operation.statement)) return [];
 
@@ -114,7 +114,7 @@ export function blacklistViolations(
 function blacklistNoteViolations(
   desired: ClusterJson,
   world: World,
-  { host, service, frontends }: OperationOfKind<'writeBlacklisted'>,
+  { host, service, value: frontends }: RecordOperation<'blacklisted'>,
 ): string[] {
   const backend = [...backendsOf(desired, world, host)].find(
     ({ placement }) => placement.service.name === service,

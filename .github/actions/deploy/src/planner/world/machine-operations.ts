@@ -6,17 +6,11 @@ import {
 } from '#compiler/contract/cluster-json.ts';
 import { EMPTY_FE_DATA, updateFeData } from './build-world.ts';
 import type { DataMove } from './disks/data-moves.ts';
-import type { LoadLimit } from './disks/load-limit.ts';
-import type {
-  BeData,
-  DataFolderCopy,
-  FeState,
-  ImageGuard,
-  RecoveryPhase,
-} from './disks/node-data.ts';
+import type { BeData, DataFolderCopy, FeState, RecoveryPhase } from './disks/node-data.ts';
 import type { PacketFilter } from './firewall/packet-filter.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { loadRecordText, type StoredLoadRecord } from './loads/load-record.ts';
+import { nodeRecordNamed, type RecordWrite, withWrittenRecord } from './machines/node-records.ts';
 import {
   type Container,
   foreignContainerPrefix,
@@ -26,14 +20,12 @@ import {
 } from './machines/observed-machine.ts';
 import { memoize } from './memoize.ts';
 import { allServicesOf, nodeServicesOf, undeclaredStorageFolders } from './nodes/placement.ts';
-import type { CanaryRecord } from './releases/canary-verdict.ts';
-import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import { nodeKey } from './world.ts';
 
 /** A kind of operation on a machine. `Fields` are its properties besides `kind` and `host`. */
 interface MachineOperationKind<Fields> {
   /** Names the operation in error messages, such as `starting` in "in the middle of starting starrocks-be". */
-  readonly nameInErrors: string;
+  readonly nameInErrors: string | ((operation: Fields) => string);
   /** Returns the machine after the operation. */
   readonly machineAfter: (
     machine: ObservedMachine,
@@ -222,76 +214,20 @@ export const machineOperations = {
     machineAfter: (machine, { peers }) =>
       updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, peers: [...peers] } })),
   }),
-  /** Save the cluster's settings on an FE's machine before a release change overrides them; null forgets them. */
-  writeSwitches: kind<{
-    readonly switches: SettingsOverriddenForUpgrade | null;
-    /** UnhealthyTabletNum before the release change; null if it is unknown. */
-    readonly unhealthy_tablets_before: number | null;
-    /** The FE must start with the setting that lets it read the journal of a newer leader. */
-    readonly reads_newer_journal: boolean;
-  }>({
-    nameInErrors: 'saving the tablet balancing settings',
-    machineAfter: (machine, { switches, unhealthy_tablets_before, reads_newer_journal }) =>
-      updateFeData(machine, fe => {
-        const { unhealthy_tablets_before: _, reads_newer_journal: __, ...state } = fe.state;
-        const optionalFields = {
-          ...(unhealthy_tablets_before !== null && { unhealthy_tablets_before }),
-          ...(reads_newer_journal && { reads_newer_journal }),
-        };
-        return { ...fe, state: { ...state, settings_before_upgrade: switches, ...optionalFields } };
-      }),
-  }),
-  /** Make the FE start with `checkpoint_only_on_leader`, and save the cluster's own value; null ends that. */
-  writeImageGuard: kind<{ readonly guard: ImageGuard | null }>({
-    nameInErrors: 'saving which FE writes metadata images',
-    machineAfter: (machine, { guard }) =>
-      updateFeData(machine, ({ state: { image_guard: _, ...state }, ...fe }) => ({
-        ...fe,
-        state: guard === null ? withoutWritingNote(state) : { ...state, image_guard: guard },
-      })),
-  }),
-  /** Make the FE start with this limit for full disks. */
-  writeLoadLimit: kind<{ readonly limit: LoadLimit }>({
-    nameInErrors: 'saving the limit for full disks',
-    machineAfter: (machine, { limit }) =>
-      updateFeData(machine, fe => ({ ...fe, state: { ...fe.state, load_limit: limit } })),
-  }),
-  /** Save in the FE's metadata the newest release that the cluster has run. */
-  writeNewestRelease: kind<{ readonly release: string }>({
-    nameInErrors: 'saving the newest release that the cluster has run',
-    machineAfter: (machine, { release }) =>
-      updateFeData(machine, fe => ({ ...fe, newest_release_run: release })),
-  }),
-  /** Save on an FE's machine which BEs are a canary; null forgets it. */
-  writeCanary: kind<{ readonly canary: CanaryRecord | null }>({
-    nameInErrors: 'saving the canary',
-    machineAfter: (machine, { canary }) =>
-      updateFeData(machine, ({ state: { canary: _, ...state }, ...fe }) => ({
-        ...fe,
-        state: canary === null ? state : { ...state, canary },
-      })),
-  }),
-  /** Save on a BE's machine how many tablets it held when its drain began, and when; null forgets it. */
-  writeDrain: kind<OnService & { readonly tablet_count: number | null }>({
-    nameInErrors: 'saving the drain of',
-    machineAfter: (machine, { service, tablet_count }) => {
-      const { drain: _, ...data } = machine.be[service] ?? NO_DATA;
-      if (tablet_count === null) return withBe(machine, service, data);
-      return withBe(machine, service, {
-        ...data,
-        drain: { initial_tablet_count: tablet_count, elapsed_seconds: 0 },
-      });
-    },
-  }),
-  /** Make the BE start without the login of its HTTP port, for the sake of these addresses; [] ends that. */
-  writeReaders: kind<OnService & { readonly readers: readonly string[] }>({
-    nameInErrors: 'noting who reads the metrics of',
-    machineAfter: (machine, { service, readers }) => {
-      const { readers_without_login: _, ...data } = machine.be[service] ?? NO_DATA;
-      return withBe(
-        machine,
-        service,
-        readers.length === 0 ? data : { ...data, readers_without_login: readers },
+  /** Replace or delete one of the small files that node-records.ts lists. */
+  writeRecord: kind<RecordWrite>({
+    nameInErrors: ({ name }) => nodeRecordNamed(name).nameInErrors,
+    machineAfter: (machine, write) => {
+      if ('service' in write) {
+        const data = machine.be[write.service] ?? NO_DATA;
+        return withBe(machine, write.service, withWrittenRecord(data, write));
+      }
+
+      const isInMetadata = nodeRecordNamed(write.name).place === 'fe-metadata';
+      return updateFeData(machine, fe =>
+        isInMetadata
+          ? withWrittenRecord(fe, write)
+          : { ...fe, state: withWrittenRecord(fe.state, write) },
       );
     },
   }),
@@ -299,18 +235,6 @@ export const machineOperations = {
   writeMetricsLogin: kind<{ readonly login: MetricsLogin }>({
     nameInErrors: 'saving the login of Prometheus',
     machineAfter: (machine, { login }) => ({ ...machine, metrics_login: login }),
-  }),
-  /** Save on a BE's machine which FEs this tool may have asked to blacklist it; [] forgets them. */
-  writeBlacklisted: kind<OnService & { readonly frontends: readonly string[] }>({
-    nameInErrors: 'noting the blacklist entries of',
-    machineAfter: (machine, { service, frontends }) => {
-      const { blacklisted_on_fes: _, ...data } = machine.be[service] ?? NO_DATA;
-      return withBe(
-        machine,
-        service,
-        frontends.length === 0 ? data : { ...data, blacklisted_on_fes: frontends },
-      );
-    },
   }),
   /** Stop the FE with this digest and copy its metadata to a dated folder. If the copy fails, the FE runs on. */
   copyMetadata: kind<{ readonly release: string; readonly expected_digest: string } & StopOptions>({
@@ -334,15 +258,6 @@ export const machineOperations = {
         ...fe,
         ...(phase !== null && { recovery: phase }),
         state: { ...fe.state, peers: [] },
-      })),
-  }),
-  /** Save on an FE's machine the endpoints of the BEs that a recovery has not compared; [] forgets them. */
-  writeUncompared: kind<{ readonly endpoints: readonly string[] }>({
-    nameInErrors: 'saving which BEs were not compared',
-    machineAfter: (machine, { endpoints }) =>
-      updateFeData(machine, ({ state: { uncompared_backends: _, ...state }, ...fe }) => ({
-        ...fe,
-        state: { ...state, ...(endpoints.length > 0 && { uncompared_backends: endpoints }) },
       })),
   }),
   /** Replace this machine's copy of the record of loads. */

@@ -14,6 +14,7 @@ import {
 } from './cluster-view.ts';
 import type { SafetyGate } from './gates/gates.ts';
 import { type MachineOperation, machineOperationDefinition } from './machine-operations.ts';
+import type { NodeRecordName } from './machines/node-records.ts';
 import { isDown, isServing } from './nodes/node-state.ts';
 import { nodeHostAndPort, type ServicePlacement } from './nodes/placement.ts';
 import { releaseInVersion } from './releases/image-releases.ts';
@@ -50,7 +51,12 @@ export function operationText(operation: Operation): string {
       operation.statement,
       sqlStatementDefinition(operation.statement).nameInErrors,
     );
-  return phraseAbout(operation, machineOperationDefinition(operation).nameInErrors);
+
+  const { nameInErrors } = machineOperationDefinition(operation);
+  return phraseAbout(
+    operation,
+    typeof nameInErrors === 'string' ? nameInErrors : nameInErrors(operation),
+  );
 }
 
 function phraseAbout(subject: SqlStatement | MachineOperation, action: string): string {
@@ -71,6 +77,18 @@ export const gatesOfOperations = (operations: readonly Operation[]): readonly Sa
 /** Whether a later run can safely repeat the operation after a broken connection. */
 export const isRepeatable = (operation: Operation): boolean =>
   operation.kind === 'sql' || machineOperationDefinition(operation).repeatable !== false;
+
+export type RecordOperation<Name extends NodeRecordName> = Extract<
+  Operation,
+  { readonly kind: 'writeRecord'; readonly name: Name }
+>;
+
+/** Whether the operation writes or deletes this record of a node. */
+export const writesRecord = <Name extends NodeRecordName>(
+  operation: Operation,
+  name: Name,
+): operation is RecordOperation<Name> =>
+  operation.kind === 'writeRecord' && operation.name === name;
 
 type StoppingOperation = Extract<Operation, { readonly graceful?: true }>;
 

@@ -171,7 +171,7 @@ const sqlOperations = {
       withImageSetting(world, only_leader, Number.POSITIVE_INFINITY),
     statesIfCutOff: (world, { only_leader }) => [withImageSetting(world, only_leader, 1)],
   }),
-  /** Sets the limit for full disks on all running FEs. An FE that starts later has it from `writeLoadLimit`. */
+  /** Sets the limit for full disks on all running FEs. An FE that starts later has it from the record `load-limit`. */
   setLoadLimit: kind<{ readonly limit: LoadLimit }>({
     nameInErrors: 'setting the limit for full disks',
     worldAfter: world => world,

@@ -2,6 +2,7 @@ import type { Advice } from '#compiler/base/way-out.ts';
 import type { ClusterJson, ServiceName } from '#compiler/contract/cluster-json.ts';
 import { SQL_STEP_TITLES } from './by-sql/reconcilers.ts';
 import type { SafetyGate } from './gates/gates.ts';
+import type { RecordWrite } from './machines/node-records.ts';
 import { type Operation, serviceStoppedBy } from './operation.ts';
 import type { Refusal } from './refusal.ts';
 import { nodeKey } from './world.ts';
@@ -188,18 +189,8 @@ export function stepTitle(
 /** Returns the title of a step that does, by this operation, something else than most steps of its kind. */
 function specialTitle(action: StepAction, operation: Operation): string | null {
   switch (operation.kind) {
-    case 'writeSwitches':
-      return action === 'note' && operation.switches === null
-        ? 'delete the saved tablet balancing settings on HOST'
-        : null;
-    case 'writeImageGuard':
-      return action === 'guard' && operation.guard === null
-        ? 'delete the saved setting for metadata images on HOST'
-        : null;
-    case 'writeCanary':
-      return operation.canary === null
-        ? 'delete the record of the canary on HOST'
-        : 'save on HOST which BEs are a canary';
+    case 'writeRecord':
+      return titleOfRecordStep(action, operation);
     case 'writeFilter':
       return operation.filter === null ? 'remove the packet filter on HOST' : null;
     case 'asideStorage':
@@ -213,6 +204,25 @@ function specialTitle(action: StepAction, operation: Operation): string | null {
         statement.switches.tablet_sched_max_scheduling_tablets !== '0';
       return action === 'hold' && allowsRepair ? 'allow tablet repair, with balancing off' : null;
     }
+    default:
+      return null;
+  }
+}
+
+function titleOfRecordStep(action: StepAction, write: RecordWrite): string | null {
+  switch (write.name) {
+    case 'switches':
+      return action === 'note' && write.value.switches === null
+        ? 'delete the saved tablet balancing settings on HOST'
+        : null;
+    case 'image-guard':
+      return action === 'guard' && write.value === null
+        ? 'delete the saved setting for metadata images on HOST'
+        : null;
+    case 'canary':
+      return write.value === null
+        ? 'delete the record of the canary on HOST'
+        : 'save on HOST which BEs are a canary';
     default:
       return null;
   }

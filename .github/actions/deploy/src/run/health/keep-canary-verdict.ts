@@ -44,7 +44,12 @@ export async function keepWorseVerdict(
         ...(saved?.version === canary.version ? saved : canary),
         was_worse: reasons,
       };
-      const operation = { kind: 'writeCanary', host: host.address, canary: record } as const;
+      const operation = {
+        kind: 'writeRecord',
+        name: 'canary',
+        host: host.address,
+        value: record,
+      } as const;
       return (await nullOnDeployError(machines.run(operation, 'more'))) === null ? [] : [operation];
     });
 

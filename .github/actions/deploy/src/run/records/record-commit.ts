@@ -1,7 +1,7 @@
 import { nullOnDeployError } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { requestIncludesHost } from '../../planner/world/cluster-view.ts';
-import type { Operation } from '../../planner/world/operation.ts';
+import { type Operation, writesRecord } from '../../planner/world/operation.ts';
 import type { SqlStatement } from '../../planner/world/sql-operations.ts';
 import { findReachedMachine, type World } from '../../planner/world/world.ts';
 import { type FleetOperations, wrapFleet } from '../converge-types.ts';
@@ -23,7 +23,6 @@ const ONLY_PREPARES: ReadonlySet<Operation['kind']> = new Set([
 /** A restart with new files records the commit on its own machine, and the operations around it leave no lasting change. */
 const PARTS_OF_RESTART: ReadonlySet<Operation['kind'] | SqlStatement['kind']> = new Set([
   'activate',
-  'writeBlacklisted',
   'addToBlacklist',
   'awaitLoads',
   'removeFromBlacklist',
@@ -34,9 +33,9 @@ const PARTS_OF_RESTART: ReadonlySet<Operation['kind'] | SqlStatement['kind']> = 
 function needsRecordAmong(planned: readonly Operation[]): (operation: Operation) => boolean {
   const restartsWithNewFiles = planned.some(({ kind }) => kind === 'activate');
   return operation => {
-    const isPartOfRestart = PARTS_OF_RESTART.has(
-      operation.kind === 'sql' ? operation.statement.kind : operation.kind,
-    );
+    const isPartOfRestart =
+      writesRecord(operation, 'blacklisted') ||
+      PARTS_OF_RESTART.has(operation.kind === 'sql' ? operation.statement.kind : operation.kind);
     return !ONLY_PREPARES.has(operation.kind) && !(restartsWithNewFiles && isPartOfRestart);
   };
 }

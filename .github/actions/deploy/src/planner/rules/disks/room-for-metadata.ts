@@ -72,7 +72,12 @@ const frontendsWithout = (view: ClusterView, limit: LoadLimit): FeNode[] =>
 const stepsBesideDeclaredLimit = (view: ClusterView): Step[] =>
   frontendsWithout(view, STARROCKS_LOAD_LIMIT).map(node =>
     nodeStep(node, 'reserve', 'the limit in `fe_conf` holds', [
-      { kind: 'writeLoadLimit', host: node.host.address, limit: STARROCKS_LOAD_LIMIT },
+      {
+        kind: 'writeRecord',
+        name: 'load-limit',
+        host: node.host.address,
+        value: STARROCKS_LOAD_LIMIT,
+      },
     ]),
   );
 
@@ -88,7 +93,7 @@ function stepsToFitLimit(view: ClusterView): Step[] {
   return frontendsWithout(view, limit).map(node =>
     nodeStep(node, 'reserve', reason, [
       { kind: 'sql', statement: { kind: 'setLoadLimit', limit } },
-      { kind: 'writeLoadLimit', host: node.host.address, limit },
+      { kind: 'writeRecord', name: 'load-limit', host: node.host.address, value: limit },
     ]),
   );
 }

@@ -85,7 +85,13 @@ export function noteReadersWithoutLoginRule(view: ClusterView): PlannerDecision 
         ? 'nobody needs its metrics without a login any more'
         : `${readers.join(', ')} could not read its metrics with \`enable_http_auth\``;
     return nodeStep(node, 'exempt', reason, [
-      { kind: 'writeReaders', host: node.host.address, service: node.service.name, readers },
+      {
+        kind: 'writeRecord',
+        name: 'readers',
+        host: node.host.address,
+        service: node.service.name,
+        value: readers,
+      },
     ]);
   });
   return runStepsDecisionOrNull('note who reads metrics without a login', steps);

@@ -308,12 +308,16 @@ const awaitsDiskReports = (view: ClusterView): boolean =>
 
 function recordDrain(node: BeNode, tabletCount: number | null): Operation[] {
   if (node.machine === null) return [];
+
+  const value =
+    tabletCount === null ? null : { initial_tablet_count: tabletCount, elapsed_seconds: 0 };
   return [
     {
-      kind: 'writeDrain',
+      kind: 'writeRecord',
+      name: 'draining',
       host: node.host.address,
       service: node.service.name,
-      tablet_count: tabletCount,
+      value,
     },
   ];
 }

@@ -78,7 +78,9 @@ function saveRecord(view: ClusterView, endpoints: readonly string[]): PlannerDec
       ? 'all have joined again'
       : `${abbreviateList(endpoints, 20)} may only join without data`;
   const steps = frontendsWithOtherRecord.map(({ host: { address } }) =>
-    machineStep(address, 'record', reason, [{ kind: 'writeUncompared', host: address, endpoints }]),
+    machineStep(address, 'record', reason, [
+      { kind: 'writeRecord', name: 'uncompared', host: address, value: endpoints },
+    ]),
   );
   return runStepsDecisionOrNull('save which BEs were not compared', steps);
 }

@@ -31,7 +31,7 @@ export const recordCanaryRule: Rule = view => {
     .filter(({ machine }) => !namesCanary(machine?.fe.state.canary))
     .map(node =>
       nodeStep(node, 'memo', reason, [
-        { kind: 'writeCanary', host: node.host.address, canary: record },
+        { kind: 'writeRecord', name: 'canary', host: node.host.address, value: record },
       ]),
     );
   return runStepsDecisionOrNull('save which BEs are a canary', steps);

@@ -85,7 +85,7 @@ export const guardImagesRule: Rule = view => {
 function saveGuardStep(node: FeNode, guard: ImageGuard): Step {
   const operations: Operation[] = [
     ...refreshStartScript(node),
-    { kind: 'writeImageGuard', host: node.host.address, guard },
+    { kind: 'writeRecord', name: 'image-guard', host: node.host.address, value: guard },
   ];
   return nodeStep(node, 'guard', 'the FEs will run different releases', operations);
 }
@@ -148,7 +148,7 @@ export const endImageGuardRule: Rule = view => {
     )
     .map(node =>
       nodeStep(node, 'guard', 'it is restored', [
-        { kind: 'writeImageGuard', host: node.host.address, guard: null },
+        { kind: 'writeRecord', name: 'image-guard', host: node.host.address, value: null },
       ]),
     );
   return runStepsDecisionOrNull('forget the saved setting for metadata images', steps);

@@ -57,7 +57,7 @@ export const stopReadingNewerJournalRule: Rule = view => {
   };
   const steps = frontends.map(node =>
     nodeStep(node, 'note', reason, [
-      { kind: 'writeSwitches', host: node.host.address, ...emptyRecord },
+      { kind: 'writeRecord', name: 'switches', host: node.host.address, value: emptyRecord },
     ]),
   );
   return runStepsDecisionOrNull(title, steps);

@@ -34,7 +34,7 @@ export const saveNewestReleaseRule: Rule = view => {
     .filter(node => usesDeclaredFolder(node) && !hasRecord(node))
     .map(node =>
       nodeStep(node, 'memo', `the cluster has run ${release}`, [
-        { kind: 'writeNewestRelease', host: node.host.address, release },
+        { kind: 'writeRecord', name: 'newest-release', host: node.host.address, value: release },
       ]),
     );
   return runStepsDecisionOrNull('save the newest release that the cluster has run', steps);

@@ -19,6 +19,7 @@ import {
 } from '../../world/cluster-view.ts';
 import { tabletsThatNeedBackend } from '../../world/gates/needed-replicas.ts';
 import { maxBackendsUnavailable } from '../../world/gates/stopping-backends.ts';
+import type { ReleaseChangeRecord } from '../../world/machines/node-records.ts';
 import {
   isContainerRunning,
   isCrashLooping,
@@ -298,14 +299,10 @@ export const saveBalancingSettingsRule: Rule = view => {
   return runStepsDecisionOrNull('save the tablet balancing settings', steps);
 };
 
-/** The record of a release change on an FE's machine. */
-type ReleaseChangeRecord = Pick<
-  Extract<Operation, { kind: 'writeSwitches' }>,
-  'switches' | 'unhealthy_tablets_before' | 'reads_newer_journal'
->;
-
 const saveSettingsStep = (node: FeNode, reason: string, record: ReleaseChangeRecord): Step =>
-  nodeStep(node, 'note', reason, [{ kind: 'writeSwitches', host: node.host.address, ...record }]);
+  nodeStep(node, 'note', reason, [
+    { kind: 'writeRecord', name: 'switches', host: node.host.address, value: record },
+  ]);
 
 /**
  * Switches tablet balancing off during a release change, so that StarRocks does not copy the tablets of a restarting

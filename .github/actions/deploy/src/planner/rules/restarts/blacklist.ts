@@ -15,7 +15,7 @@ import {
 } from '../../world/nodes/blacklists.ts';
 import { isServing } from '../../world/nodes/node-state.ts';
 import { backendsNounOf, nodeHostAndPort } from '../../world/nodes/placement.ts';
-import { type Operation, runsReleaseAtLeast } from '../../world/operation.ts';
+import { type Operation, runsReleaseAtLeast, writesRecord } from '../../world/operation.ts';
 import { tablesWithAtMostReplicas } from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { nodeKey } from '../../world/world.ts';
@@ -126,10 +126,11 @@ const recordBlacklisting = (
   { host, service }: BeNode,
   frontends: readonly string[],
 ): Operation => ({
-  kind: 'writeBlacklisted',
+  kind: 'writeRecord',
+  name: 'blacklisted',
   host: host.address,
   service: service.name,
-  frontends,
+  value: frontends,
 });
 
 const removeFromBlacklists = (node: BeNode, frontends: readonly string[]): Operation => ({
@@ -168,8 +169,8 @@ export function unblacklistWaveAfterSteps(
 ): PlannerDecision | null {
   const frontendsByNodeKey = new Map<string, readonly string[]>();
   for (const operation of steps.flatMap(step => step.operations)) {
-    if (operation.kind !== 'writeBlacklisted') continue;
-    frontendsByNodeKey.set(nodeKey(operation.host, operation.service), operation.frontends);
+    if (!writesRecord(operation, 'blacklisted')) continue;
+    frontendsByNodeKey.set(nodeKey(operation.host, operation.service), operation.value);
   }
 
   const readmitSteps = nodes.flatMap(node => {

@@ -149,14 +149,20 @@ export interface BeData {
   readonly owner_id?: string;
   /** The BE is a member, and its machine has no id for it yet: it has started with an older start script. */
   readonly is_unclaimed?: true;
-  /** Tablets that the BE held when this tool began its drain, and the seconds since then; absent without a drain. */
-  readonly drain?: { readonly initial_tablet_count: number; readonly elapsed_seconds: number };
+  /** Absent unless this tool has begun to drain the BE. */
+  readonly drain?: Drain;
   /** Addresses of the FEs that a run has asked to blacklist the BE; absent once the run has removed the entries. */
   readonly blacklisted_on_fes?: readonly string[];
   /** The node last started with `enable_http_auth`. */
   readonly has_http_login?: true;
   /** The addresses for whose sake the node starts without that setting; absent if there are none. */
   readonly readers_without_login?: readonly string[];
+}
+
+/** The tablets that a BE held when its drain began, and the seconds since then. */
+export interface Drain {
+  readonly initial_tablet_count: number;
+  readonly elapsed_seconds: number;
 }
 
 /** A data folder whose disk has probably changed places with another one. */

@@ -111,17 +111,9 @@ function whyRefused(
     case 'askRelease':
     case 'writeFilter':
     case 'writeState':
-    case 'writeSwitches':
-    case 'writeImageGuard':
-    case 'writeCanary':
-    case 'writeLoadLimit':
-    case 'writeReaders':
+    case 'writeRecord':
     case 'writeMetricsLogin':
-    case 'writeNewestRelease':
-    case 'writeUncompared':
     case 'writeLoads':
-    case 'writeDrain':
-    case 'writeBlacklisted':
     case 'closeFolders':
     case 'retire':
     case 'copyData':

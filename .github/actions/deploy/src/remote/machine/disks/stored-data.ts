@@ -9,17 +9,13 @@ import type {
   PossiblyOlderFolder,
 } from '../../../planner/world/disks/node-data.ts';
 import { RECOVERY_PHASES } from '../../../planner/world/disks/node-data.ts';
+import { withObservedRecords } from '../../../planner/world/machines/node-records.ts';
 import type {
   Container,
   Disk,
   ObservedMachine,
 } from '../../../planner/world/machines/observed-machine.ts';
-import {
-  type SettingsOverriddenForUpgrade,
-  UPGRADE_SETTING_NAMES,
-} from '../../../planner/world/releases/upgrade-overrides.ts';
-import { SWITCHES_THAT_CAME_LATER } from '../../../stored/machine-records.ts';
-import { parseCanary, parseImageGuard, parseReleaseHistory } from '../releases/release-records.ts';
+import { parseMetadataCopies } from '../releases/metadata-copies.ts';
 import { splitIntoLineGroups } from '../session/command-output.ts';
 
 /** @param clock the machine's time, in seconds */
@@ -31,14 +27,14 @@ export function parseFeData(text: string, clock: number): FeData {
   const image_journal_id = value('image') === null ? null : Number(value('image'));
   const cluster_id = /^version clusterId=([0-9-]*)/m.exec(text)?.[1] ?? null;
 
-  return {
+  const data: FeData = {
     metadata: meta === 'whole' || meta === 'partial' ? meta : 'empty',
     image_journal_id,
     ...(bytes !== undefined && {
       image_file: { bytes: Number(bytes), age_seconds: clock - Number(written) },
     }),
     cluster_id,
-    ...parseReleaseHistory(text, { cluster_id, image_journal_id }),
+    ...parseMetadataCopies(text, { cluster_id, image_journal_id }),
     ...(/^version runMode=shared_data$/m.test(text) && {
       shared_data: true,
       storage_image_journal_id:
@@ -47,40 +43,33 @@ export function parseFeData(text: string, clock: number): FeData {
     ...roleOf(text),
     ...(recovery !== undefined && { recovery }),
     ...possiblyOlderFoldersOf(text, () => value('joining') === null),
-    state: parseFeState(text),
+    state: parseFeState(text, clock),
   };
+  return withObservedRecords('fe-metadata', data, { facts: text, nowSeconds: clock });
 }
 
 /** Returns the rest of the first line that begins with `key`; null if there is no such line. */
 const valueAfter = (key: string, text: string): string | null =>
   new RegExp(`^${key} ?(.*)$`, 'm').exec(text)?.[1] ?? null;
 
-function parseFeState(text: string): FeData['state'] {
+function parseFeState(text: string, clock: number): FeData['state'] {
   const value = (key: string): string | null => valueAfter(key, text);
   const peers = [...text.matchAll(/^peer ([\w.:-]+)$/gm)].flatMap(match => match[1] ?? []);
-  const uncompared = [...text.matchAll(/^uncompared (\S+)$/gm)].flatMap(match => match[1] ?? []);
   const loadRecord = value('loads');
-  const [, percent, reserve] = /^load-limit format 1 (\d+) (\d+)$/m.exec(text) ?? [];
   const changedSettings = value('changed-settings');
 
-  return {
+  const withoutRecords: FeData['state'] = {
     joined_cluster_id: value('member'),
     joining: value('joining') !== null,
     founding: value('founding') !== null,
     metadata_refused: value('refused') !== null,
     peers: [...new Set(peers)].sort(),
-    ...(uncompared.length > 0 && { uncompared_backends: uncompared }),
     ...(loadRecord !== null && { load_record: loadRecord }),
-    ...(percent !== undefined && {
-      load_limit: { percent: Number(percent), reserve_bytes: Number(reserve) },
-    }),
-    settings_before_upgrade: switchesOf(text),
-    ...unhealthyOf(text),
-    ...(/^switch reads_newer true$/m.test(text) && { reads_newer_journal: true }),
-    ...parseImageGuard(text),
-    ...parseCanary(text),
+    settings_before_upgrade: null,
+    ...(/^has-written$/m.test(text) && { has_written_under_guard: true }),
     ...(changedSettings !== null && { changed_settings: changedSettings.match(/\w+/g) ?? [] }),
   };
+  return withObservedRecords('fe-state', withoutRecords, { facts: text, nowSeconds: clock });
 }
 
 /**
@@ -120,24 +109,6 @@ function roleOf(text: string): Pick<FeData, 'node_name' | 'role'> {
   };
 }
 
-/** Parses the FE settings, such as tablet balancing, that were saved before an upgrade; null if one is missing. */
-function switchesOf(text: string): SettingsOverriddenForUpgrade | null {
-  const lines = [...text.matchAll(/^switch ([a-z_]+) ([a-z0-9]+)$/gm)].map(
-    ([, key, value]) => [key, value] as const,
-  );
-  const written = new Map([...SWITCHES_THAT_CAME_LATER, ...lines]);
-
-  const settings = UPGRADE_SETTING_NAMES.map(key => [key, written.get(key)] as const);
-  return settings.every(([, value]) => value !== undefined)
-    ? (Object.fromEntries(settings) as SettingsOverriddenForUpgrade)
-    : null;
-}
-
-function unhealthyOf(text: string): { unhealthy_tablets_before?: number } {
-  const [, count] = /^switch unhealthy (\d+)$/m.exec(text) ?? [];
-  return count === undefined ? {} : { unhealthy_tablets_before: Number(count) };
-}
-
 /** A BE writes the cluster id into its storage folders at its first heartbeat, which comes well within this time. */
 const FIRST_HEARTBEAT_MS = 60_000;
 
@@ -171,33 +142,21 @@ export function parseBeData(
     (hadData || inUse.includes(path)) && !hasData ? { path, unmounted } : [],
   );
 
-  const [, tablets, since, now] = /^drain (\d+) (\d+) (\d+)$/m.exec(text) ?? [];
-  const drain = {
-    initial_tablet_count: Number(tablets),
-    elapsed_seconds: Math.max(0, Number(now) - Number(since)),
-  };
   const owner_id = /^owner (.*)$/m.exec(text)?.[1];
-  const blacklisted_on_fes = /^blacklisted (.+)$/m.exec(text)?.[1]?.split(' ');
-  const readers = /^readers format 1 ([\w.: -]+)$/m.exec(text)?.[1]?.split(' ');
 
-  return [
-    name,
-    {
-      storage,
-      cluster_id: clusterIds[0] ?? null,
-      joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
-      ...(lost.length === 0 ? {} : { lost_folders: lost }),
-      ...possiblyOlderFoldersOf(
-        text,
-        nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true,
-      ),
-      ...(owner_id !== undefined && (owner_id === '' ? { is_unclaimed: true } : { owner_id })),
-      ...(tablets === undefined ? {} : { drain }),
-      ...(blacklisted_on_fes === undefined ? {} : { blacklisted_on_fes }),
-      ...(/^has-login$/m.test(text) && { has_http_login: true }),
-      ...(readers !== undefined && { readers_without_login: readers }),
-    },
-  ];
+  const data: BeData = {
+    storage,
+    cluster_id: clusterIds[0] ?? null,
+    joined_cluster_id: /^member ?(.*)$/m.exec(text)?.[1] ?? null,
+    ...(lost.length === 0 ? {} : { lost_folders: lost }),
+    ...possiblyOlderFoldersOf(
+      text,
+      nth => folders.filter(({ hasData }) => hasData)[nth]?.hadData === true,
+    ),
+    ...(owner_id !== undefined && (owner_id === '' ? { is_unclaimed: true } : { owner_id })),
+    ...(/^has-login$/m.test(text) && { has_http_login: true }),
+  };
+  return [name, withObservedRecords('be-state', data, { facts: text, nowSeconds: nowMs / 1000 })];
 }
 
 interface StorageFolder extends LostFolder {

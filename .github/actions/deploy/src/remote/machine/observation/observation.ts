@@ -11,6 +11,7 @@ import {
   examinedFoldersOf,
   writtenFoldersOf,
 } from '../../../planner/world/disks/written-folders.ts';
+import { nodeRecordsAt, type RecordPlace } from '../../../planner/world/machines/node-records.ts';
 import type {
   Container,
   DeployMarker,
@@ -59,8 +60,20 @@ import { parseImageEnv, parseJsonOrNull, splitIntoLineGroups } from '../session/
 import { parseEditedFiles } from '../settings/edited-files.ts';
 import observeScript from './observe.sh';
 
+const recordFilesAt = (place: RecordPlace): string =>
+  shellQuote(
+    nodeRecordsAt(place)
+      .map(({ file }) => file)
+      .join(' '),
+  );
+
+const RECORD_LISTS = `fe_state_records=${recordFilesAt('fe-state')}
+fe_metadata_records=${recordFilesAt('fe-metadata')}
+be_state_records=${recordFilesAt('be-state')}
+`;
+
 /** The whole script that observes a machine. */
-export const OBSERVE_SCRIPT = openFoldersScript + observeScript;
+export const OBSERVE_SCRIPT = openFoldersScript + RECORD_LISTS + observeScript;
 
 const foldersFor = (
   folders: readonly { readonly use: string; readonly host: string }[],

@@ -9,6 +9,8 @@
 # (the releases of docker and Compose, which cost as much as all the rest). `inside` is for a session, which encodes its
 # answers, knows the owner of the lock, and keeps the folder MEMORY until it ends.
 #
+# observation.ts puts open-folders.sh and the lists `PLACE_records` of node-records.ts in front of this text.
+#
 # The list of steps is at the end. `$( )` starts a process too, so a function returns text in a variable that its comment names.
 LC_ALL=C
 export LC_ALL
@@ -278,6 +280,15 @@ add_lines() {
   while read -r line || [ -n "$line" ]; do fact_text="$fact_text$2 $line$line_end"; done <"$1"
 }
 
+# add_records FOLDER FILES: adds those of these files that exist to `fact_text`, as node-records.ts reads them
+add_records() {
+  for record in $2; do
+    [ -e "$1/$record" ] || continue
+    fact_text="${fact_text}record $record$line_end"
+    add_lines "$1/$record" "record $record"
+  done
+}
+
 # add_newest_image WORD FILE...: adds the highest number of these images to `fact_text`, after that word. Sets `highest`.
 add_newest_image() {
   word=$1 highest=-1
@@ -329,19 +340,14 @@ describe_fe() {
   add_lines "$1/image/ROLE" role
   add_lines "$1/image/VERSION" version
   add_lines "$1/image/starrocks-ha.recovery" recovery
-  add_lines "$1/image/starrocks-ha.release" ran
+  add_records "$1/image" "$fe_metadata_records"
   add_metadata_copies "$1"
   for record in member joining founding refused changed-settings; do
     if remembers "$2" "$3" "$record"; then fact_text="$fact_text$record $line$line_end"; fi
   done
-  add_lines "$2/switches" switch
-  [ ! -e "$2/image-guard" ] || fact_text="${fact_text}guarded$line_end"
-  add_lines "$2/image-guard" guard
+  add_records "$2" "$fe_state_records"
   [ ! -e "$2/has-written" ] || fact_text="${fact_text}has-written$line_end"
-  add_lines "$2/canary" canary
-  add_lines "$2/uncompared" uncompared
   add_lines "$2/loads" loads
-  add_lines "$2/load-limit" load-limit
   add_lines "$2/peers" peer
   add_lines "$3/peers" peer
 }
@@ -374,11 +380,7 @@ describe_be() {
     add_lines "$copy" carried
   fi
   if [ -e "$2/member" ]; then read_first_line "$2/starrocks-ha.owner" && fact_text="${fact_text}owner $line$line_end"; fi
-  read_first_line "$2/draining"
-  [ -z "$line" ] || fact_text="${fact_text}drain $line $(date +%s)$line_end"
-  read_first_line "$2/blacklisted"
-  [ -z "$line" ] || fact_text="${fact_text}blacklisted $line$line_end"
-  add_lines "$2/readers" readers
+  add_records "$2" "$be_state_records"
   # The start script of a compute node has a folder of its own.
   case $2 in */cn) line=${2%/*}/be-cn ;; *) line=$2 ;; esac
   if [ -e "$line/has-login" ]; then fact_text="${fact_text}has-login$line_end"; else has_open_backend=yes; fi

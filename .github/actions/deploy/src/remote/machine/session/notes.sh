@@ -13,45 +13,26 @@ do_writeState() {
   note_neighbours
 }
 
-# writeSwitches [LINE...]: without a line, removes the file
-do_writeSwitches() {
+# writeRecord [LINE...]: without a line, removes the file. node-records.ts explains the arguments.
+do_writeRecord() {
+  take_arguments folder file companion_file is_in_metadata may_create_folder ends_with_time flushes
+  record_path=$folder/$file
+  [ -z "$is_in_metadata" ] || [ -s "$folder/ROLE" ] || die "${folder%/image} holds no metadata"
   if [ $# -eq 0 ]; then
-    rm -f "$dir/state/fe/switches" || die "$dir/state/fe/switches cannot be removed"
-  else
-    printf '%s\n' "$@" | put "$dir/state/fe/switches" || die "$dir/state/fe/switches cannot be written"
+    rm -f "$record_path" "$folder/${companion_file:-$file}" || die "$record_path cannot be removed"
+    return 0
   fi
-}
 
-# writeImageGuard [LINE...]: without a line, removes the file. fe-entrypoint.sh obeys it, also after a loss of power.
-do_writeImageGuard() {
-  file=$dir/state/fe/image-guard
-  if [ $# -eq 0 ]; then
-    rm -f "$file" "$dir/state/fe/has-written" || die "$file cannot be removed"
-  else
-    ! is_empty "$dir/state/fe" || record_own "$dir/state/fe/"
-    { printf '%s\n' "$@" | put "$file" && sync "$file" "$dir/state/fe"; } || die "$file cannot be written"
-  fi
-}
-
-# writeLoadLimit: `limit` is a percentage and a number of bytes. fe-entrypoint.sh obeys the file.
-do_writeLoadLimit() {
-  take_arguments limit
-  file=$dir/state/fe/load-limit
-  ! is_empty "$dir/state/fe" || record_own "$dir/state/fe/"
-  printf 'format 1 %s\n' "$limit" | put "$file" || die "$file cannot be written"
-}
-
-# writeReaders [ADDRESS...]: without an address, removes the file. be-entrypoint.sh obeys it.
-do_writeReaders() {
-  take_arguments state_folder
-  file=$state_folder/readers
-  if [ $# -eq 0 ]; then
-    rm -f "$file" || die "$file cannot be removed"
-  else
+  if [ -n "$may_create_folder" ]; then
     close_new_deploy_dir
-    ! is_empty "$state_folder" || record_own "$state_folder/"
-    write "$file" "format 1 $*" || die "$file cannot be written"
+    ! is_empty "$folder" || record_own "$folder/"
   fi
+  [ -z "$ends_with_time" ] || set -- "$1 $(date +%s)"
+  printf '%s\n' "$@" | put "$record_path" || die "$record_path cannot be written"
+  case $flushes in
+    file) sync "$record_path" "$folder" ;;
+    disk) flush_disk_of "$record_path" ;;
+  esac || die "$record_path cannot be written"
 }
 
 # writeMetricsLogin: Prometheus reads the password again for each scrape
@@ -63,47 +44,6 @@ do_writeMetricsLogin() {
   record_own "$file"
   ! is_empty "$dir/state/prometheus" || record_own "$dir/state/prometheus/"
   write "$dir/state/prometheus/login" "format 1 $login" || die "$dir/state/prometheus/login cannot be written"
-}
-
-# writeNewestRelease LINE...: the record is a part of the metadata, so an older copy does not have it
-do_writeNewestRelease() {
-  take_arguments meta
-  file=$meta/image/starrocks-ha.release
-  [ -s "$meta/image/ROLE" ] || die "$meta holds no metadata"
-  printf '%s\n' "$@" | put "$file" || die "$file cannot be written"
-}
-
-# writeCanary [LINE...]: without a line, removes the file
-do_writeCanary() {
-  file=$dir/state/fe/canary
-  if [ $# -eq 0 ]; then
-    rm -f "$file" || die "$file cannot be removed"
-  else
-    ! is_empty "$dir/state/fe" || record_own "$dir/state/fe/"
-    printf '%s\n' "$@" | put "$file" || die "$file cannot be written"
-  fi
-}
-
-# writeDrain: if `tablets` is empty, removes the file
-do_writeDrain() {
-  take_arguments state_folder tablets
-  file=$state_folder/draining
-  if [ -z "$tablets" ]; then
-    rm -f "$file" || die "$file cannot be removed"
-  else
-    printf '%s %s\n' "$tablets" "$(date +%s)" | put "$file" || die "$file cannot be written"
-  fi
-}
-
-# writeBlacklisted [FE...]: without an FE, removes the file
-do_writeBlacklisted() {
-  take_arguments state_folder
-  file=$state_folder/blacklisted
-  if [ $# -eq 0 ]; then
-    rm -f "$file" || die "$file cannot be removed"
-  else
-    printf '%s\n' "$*" | put "$file" || die "$file cannot be written"
-  fi
 }
 
 # writeRecovery: if `phase` is empty, removes the file. fe-entrypoint.sh obeys it.
@@ -123,16 +63,6 @@ do_writeRecovery() {
   # The FE is the only member now.
   rm -f "$dir/state/fe/peers" "$state_copy/peers" || die "$state_copy/peers cannot be removed"
   flush_disk_of "$meta/image"
-}
-
-# writeUncompared [ENDPOINT...]: without an endpoint, removes the file
-do_writeUncompared() {
-  file=$dir/state/fe/uncompared
-  if [ $# -eq 0 ]; then
-    rm -f "$file" || die "$file cannot be removed"
-  else
-    { printf '%s\n' "$@" | put "$file" && flush_disk_of "$file"; } || die "$file cannot be written"
-  fi
 }
 
 # claimFolders FOLDER...: gives a running BE the id that be-entrypoint.sh writes at a start. `state_folder` comes last,

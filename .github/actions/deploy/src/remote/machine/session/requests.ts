@@ -13,10 +13,10 @@ import { filledFoldersOf } from '../../../planner/world/disks/filled-folders.ts'
 import { FILTER_FOLDER } from '../../../planner/world/firewall/filter-advice.ts';
 import { loadRecordText } from '../../../planner/world/loads/load-record.ts';
 import type { MachineOperation } from '../../../planner/world/machine-operations.ts';
+import { nodeRecordNamed, type RecordWrite } from '../../../planner/world/machines/node-records.ts';
 import type { DeployMarker, LockOwner } from '../../../planner/world/machines/observed-machine.ts';
 import { nodeServicesOf, serviceStateFolder } from '../../../planner/world/nodes/placement.ts';
 import { stopsService } from '../../../planner/world/operation.ts';
-import { UPGRADE_SETTING_NAMES } from '../../../planner/world/releases/upgrade-overrides.ts';
 import { nodeKey } from '../../../planner/world/world.ts';
 import { NEW_METRICS_PASSWORD } from '../../starrocks/settings/metrics-user.ts';
 import leaveDataScript from '../disks/leave-data.sh';
@@ -28,7 +28,6 @@ import adoptScript from '../nodes/adopt.sh';
 import fallBackScript from '../nodes/fall-back.sh';
 import recreateScript from '../nodes/recreate.sh';
 import askReleaseScript from '../releases/ask-release.sh';
-import { canaryLines, imageGuardLines, newestReleaseLines } from '../releases/release-records.ts';
 import liveScript from '../settings/live.sh';
 import { NodeSecrets, type SecretsFile } from '../settings/node-secrets.ts';
 import notesScript from './notes.sh';
@@ -134,33 +133,8 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
   }),
   writeFilter: ({ filter }) => ({ folder: FILTER_FOLDER, ...filterFiles(filter) }),
   writeState: ({ peers }, host) => ({ copies: peerListCopies(host).join('\n'), peers }),
-  writeSwitches: ({ switches, unhealthy_tablets_before, reads_newer_journal }) => ({
-    lines: [
-      ...(switches === null ? [] : UPGRADE_SETTING_NAMES.map(key => `${key} ${switches[key]}`)),
-      ...(unhealthy_tablets_before === null ? [] : [`unhealthy ${unhealthy_tablets_before}`]),
-      ...(reads_newer_journal ? ['reads_newer true'] : []),
-    ],
-  }),
-  writeImageGuard: ({ guard }) => ({ lines: guard === null ? [] : imageGuardLines(guard) }),
-  writeLoadLimit: ({ limit }) => ({ limit: `${limit.percent} ${limit.reserve_bytes}` }),
-  writeReaders: ({ service, readers }, host) => ({
-    state_folder: serviceStateFolder(host, service),
-    readers,
-  }),
+  writeRecord: recordArguments,
   writeMetricsLogin: ({ login }) => ({ login, password: NEW_METRICS_PASSWORD }),
-  writeNewestRelease: ({ release }, host) => ({
-    meta: feFolderOnHost(host, 'meta'),
-    lines: newestReleaseLines(release),
-  }),
-  writeCanary: ({ canary }) => ({ lines: canary === null ? [] : canaryLines(canary) }),
-  writeDrain: ({ service, tablet_count }, host) => ({
-    state_folder: serviceStateFolder(host, service),
-    tablets: tablet_count ?? '',
-  }),
-  writeBlacklisted: ({ service, frontends }, host) => ({
-    state_folder: serviceStateFolder(host, service),
-    frontends,
-  }),
   copyMetadata: (operation, host) => ({
     meta: feFolderOnHost(host, 'meta'),
     release: operation.release,
@@ -179,7 +153,6 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
   }),
   closeFolders: ({ folders }) => ({ folders }),
   writeLoads: () => ({}),
-  writeUncompared: ({ endpoints }) => ({ endpoints }),
   asideMetadata: ({ reason }, host) => ({
     meta: feFolderOnHost(host, 'meta'),
     state_copy: feFolderOnHost(host, 'state-copy'),
@@ -287,6 +260,24 @@ const ARGUMENT_BUILDERS: { readonly [Kind in SessionOperation['kind']]: Argument
   endReboot: () => ({}),
 };
 
+function recordArguments(write: RecordWrite, host: CompiledHost): RequestArguments {
+  const record = nodeRecordNamed(write.name);
+  const isInMetadata = record.place === 'fe-metadata';
+  const meta = feFolderOnHost(host, 'meta');
+  const service = 'service' in write ? write.service : 'starrocks-fe';
+
+  return {
+    folder: isInMetadata ? `${meta}/image` : serviceStateFolder(host, service),
+    file: record.file,
+    companion_file: record.companionFile ?? '',
+    is_in_metadata: isInMetadata ? 'yes' : '',
+    may_create_folder: record.mayCreateFolder ? 'yes' : '',
+    ends_with_time: record.endsWithTime ? 'yes' : '',
+    flushes: record.flushes ?? '',
+    lines: record.toLines(write.value),
+  };
+}
+
 /**
  * The script that defines `do_KIND`, for each rare operation. A machine's shell starts without these scripts, and gets
  * one as the payload of each request that needs it. So these operations can have no other payload.
@@ -310,18 +301,10 @@ const ON_DEMAND_SCRIPT_BY_KIND: Readonly<Partial<Record<SessionOperation['kind']
   moveData: moveDataScript,
   claimFolders: notesScript,
   closeFolders: notesScript,
-  writeBlacklisted: notesScript,
-  writeDrain: notesScript,
-  writeImageGuard: notesScript,
-  writeLoadLimit: notesScript,
-  writeReaders: notesScript,
   writeMetricsLogin: notesScript,
-  writeNewestRelease: notesScript,
-  writeCanary: notesScript,
   writeRecovery: notesScript,
   writeState: notesScript,
-  writeSwitches: notesScript,
-  writeUncompared: notesScript,
+  writeRecord: notesScript,
   awaitInhibitors: rebootScript,
   planReboot: rebootScript,
   reboot: rebootScript,
