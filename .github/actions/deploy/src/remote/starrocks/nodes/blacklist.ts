@@ -62,6 +62,8 @@ export async function observeBlacklist(
   }
 }
 
+type BlacklistChange = 'add' | 'remove';
+
 const BUSY_FE_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 
 /**
@@ -71,44 +73,72 @@ const BUSY_FE_RETRY: RetryPolicy = { limitMs: 15_000, pauseMs: 500 };
 export async function changeBlacklist(
   fe: MachineRoute,
   row: BackendRow,
-  change: 'add' | 'remove',
+  change: BlacklistChange,
   options: FeQueryOptions,
 ): Promise<void> {
-  const kind = row.is_compute_node === true ? 'cn' : 'be';
-  const text = LISTS[kind][change](BigInt(row.id));
-  const attempt = async (sql: SqlConnection): Promise<void> => {
-    await sql.query(text);
-    const isListed = (await readBlacklist(sql, kind)).some(
-      ({ backend_id, automatic }) => backend_id === row.id && !automatic,
-    );
-    if (isListed !== (change === 'add')) throw noEffectError(fe, text);
+  const { route, lastForwardingError } = watchForwarding(fe);
+
+  const changeUnlessStopped = async (): Promise<void> => {
+    try {
+      await withFeConnection(route, options, sql => changeAndConfirm(sql, fe, row, change));
+    } catch (error) {
+      const isStopped = isPortClosed(lastForwardingError());
+      if (isStopped) return;
+      if (error instanceof DeployError) throw error;
+      throw new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
+    }
   };
 
-  let routeError: unknown = null;
-  const forward: MachineRoute['forward'] = (host, port) => {
-    routeError = null;
-    return fe.forward(host, port).catch(error => {
-      routeError = error;
-      throw error;
-    });
-  };
-
-  await withRetries(BUSY_FE_RETRY, () =>
-    withFeConnection({ ...fe, forward }, options, attempt).catch(error => {
-      if (isPortClosed(routeError)) return;
-      throw error instanceof DeployError
-        ? error
-        : new SqlFailure('timeout', `${fe.address}: ${String(error)}`);
-    }),
-  ).catch(error => {
+  try {
+    await withRetries(BUSY_FE_RETRY, changeUnlessStopped);
+  } catch (error) {
     // If SSH has failed, advice about the leader would mislead.
-    throw routeError instanceof DeployError ? routeError : error;
-  });
+    const sshError = lastForwardingError();
+    throw sshError instanceof DeployError ? sshError : error;
+  }
 }
 
-const noEffectError = ({ address }: MachineRoute, text: string): DeployError =>
+async function changeAndConfirm(
+  sql: SqlConnection,
+  fe: MachineRoute,
+  row: BackendRow,
+  change: BlacklistChange,
+): Promise<void> {
+  const kind = row.is_compute_node === true ? 'cn' : 'be';
+  const statement = LISTS[kind][change](BigInt(row.id));
+  await sql.query(statement);
+
+  const entries = await readBlacklist(sql, kind);
+  const isListed = entries.some(({ backend_id, automatic }) => backend_id === row.id && !automatic);
+  if (isListed !== (change === 'add')) throw noEffectError(fe, statement);
+}
+
+interface WatchedRoute {
+  readonly route: MachineRoute;
+  /** Returns why the last attempt to reach a port has failed; null if it has not. */
+  readonly lastForwardingError: () => unknown;
+}
+
+/** The error of an SQL connection does not tell a stopped FE from a failure of SSH, but that of its route does. */
+function watchForwarding(fe: MachineRoute): WatchedRoute {
+  let lastError: unknown = null;
+
+  const forward: MachineRoute['forward'] = async (host, port) => {
+    lastError = null;
+    try {
+      return await fe.forward(host, port);
+    } catch (error) {
+      lastError = error;
+      throw error;
+    }
+  };
+
+  return { route: { ...fe, forward }, lastForwardingError: () => lastError };
+}
+
+const noEffectError = ({ address }: MachineRoute, statement: string): DeployError =>
   new DeployError({
     code: 'E_SQL_NOT_DONE',
-    message: `The FE ${address} reported no error for \`${text}\`, but SHOW does not show the change.`,
+    message: `The FE ${address} reported no error for \`${statement}\`, but SHOW does not show the change.`,
     hint: 'Check whether somebody else changes its blacklist, then run again.',
   });
