@@ -55,7 +55,7 @@ function withPast(world: World, address: string, past: Past): World {
   const { containers } = machineOf(changed, address);
   const exits = parseRecentExits(
     containers.map(container => ({ container, createdAt: ago(created) })),
-    { uptime: `${booted * 60} 9\n1 (init) S${' 0'.repeat(20)}`, kills: '', nowMs: Date.now() },
+    { bootFiles: `${booted * 60} 9\n1 (init) S${' 0'.repeat(20)}`, kills: '', nowMs: Date.now() },
   );
   return withMachine(changed, address, machine => ({ ...machine, ...exits }));
 }

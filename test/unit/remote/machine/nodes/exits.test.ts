@@ -30,7 +30,7 @@ function findings(past: Partial<typeof USUAL>): string[] {
       createdAt: ago(created),
     })),
     {
-      uptime: `${booted * 60}.25 9.00\n1 (systemd) S${' 0'.repeat(18)} 4 22 33`,
+      bootFiles: `${booted * 60}.25 9.00\n1 (systemd) S${' 0'.repeat(18)} 4 22 33`,
       kills: `[${(booted - killed) * 60}.000123] Out of memory: Killed process 4711 (${victim}) total-vm:9000000kB`,
       nowMs: NOW,
     },

@@ -3,7 +3,7 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { holdsSecret } from '#compiler/rules/secret-detection.ts';
 import { redactText } from '../../base/safe-text/redact.ts';
 import type { ObservedMachine } from '../../planner/world/machines/observed-machine.ts';
-import { bootTimeMs } from '../../remote/machine/nodes/exits.ts';
+import { parseBootTimes } from '../../remote/machine/machines/boot-times.ts';
 import { logFolderOf } from '../../remote/machine/observation/log-folder.ts';
 import type { MachineConnections } from '../../remote/machine/session/connections.ts';
 import script from './traces.sh';
@@ -55,9 +55,9 @@ export async function readMachineTraces(
       .flatMap(line => (line.startsWith(`${kind} `) ? [line.split(' ').slice(1)] : []));
   const toLocalClock = (ms: number): number => ms - machine.clock_skew_ms;
 
-  const uptime = linesOf('uptime').at(-1)?.join(' ') ?? '';
+  const bootFiles = linesOf('uptime').at(-1)?.join(' ') ?? '';
   const machineNowMs = Number(linesOf('now').at(-1)?.[0]) * 1000;
-  const bootMs = bootTimeMs(uptime, machineNowMs);
+  const { bootMs } = parseBootTimes(bootFiles, machineNowMs);
 
   const changes = (['config', 'variable'] as const).flatMap(kind =>
     linesOf(kind).map(([time = '', name = '', value = '-', ...user]) => ({

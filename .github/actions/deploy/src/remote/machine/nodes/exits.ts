@@ -1,4 +1,5 @@
 /** Tells which nodes have exited by themselves lately, and whether the kernel killed them. */
+import { parseBootTimes } from '../machines/boot-times.ts';
 import { RECENT_EXIT_MS } from '#compiler/health/crash-checks.ts';
 import type {
   Container,
@@ -11,40 +12,29 @@ export const BOOT_MS = 15 * 60_000;
 /** Docker waits up to a minute before a restart, and the clock of the kernel's log drifts by minutes. */
 const KILL_TOLERANCE_MS = 10 * 60_000;
 
-/** The unit of times in /proc/PID/stat (proc(5)). */
-const TICK_MS = 10;
-
 interface ExitFacts {
-  /** /proc/uptime and /proc/1/stat; '' if they were not read. */
-  readonly uptime: string;
+  /** The input of `parseBootTimes`; '' if it was not read. */
+  readonly bootFiles: string;
   /** Lines of `dmesg`. */
   readonly kills: string;
   /** The machine's time. */
   readonly nowMs: number;
 }
 
-/** Returns when a machine has booted, from its /proc/uptime and /proc/1/stat; NaN if these were not read. */
-export function bootTimeMs(uptime: string, nowMs: number): number {
-  const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
-  // A machine that is itself a container boots later than its kernel.
-  const firstProcessMs =
-    kernelStartMs + Number(uptime.split(') ').at(-1)?.split(' ')[19]) * TICK_MS;
-  return firstProcessMs <= nowMs ? firstProcessMs : kernelStartMs;
+interface CreatedContainer {
+  readonly container: Container;
+  /** ISO 8601. */
+  readonly createdAt: string;
 }
 
 export function parseRecentExits(
-  containers: readonly { readonly container: Container; readonly createdAt: string }[],
-  { uptime, kills, nowMs }: ExitFacts,
+  containers: readonly CreatedContainer[],
+  { bootFiles, kills, nowMs }: ExitFacts,
 ): Pick<ObservedMachine, 'recent_exits' | 'crashing_since'> {
-  if (uptime === '') return {};
+  if (bootFiles === '') return {};
 
-  const kernelStartMs = nowMs - Number.parseFloat(uptime) * 1000;
-  const bootMs = bootTimeMs(uptime, nowMs);
-
-  const crashed = containers.filter(({ container: { restarts, started_at }, createdAt }) => {
-    const isOfBoot = Date.parse(createdAt) < bootMs && Date.parse(started_at) < bootMs + BOOT_MS;
-    return restarts > 0 && !isOfBoot;
-  });
+  const { kernelStartMs, bootMs } = parseBootTimes(bootFiles, nowMs);
+  const crashed = containers.filter(created => hasCrashedAfterBoot(created, bootMs));
   if (crashed.length === 0) return {};
 
   const countedSince = crashed.map(({ container: { service }, createdAt }) => {
@@ -52,21 +42,46 @@ export function parseRecentExits(
     return [service, new Date(sinceMs).toISOString()] as const;
   });
 
-  const exits = crashed.flatMap(({ container: { service, started_at } }) => {
-    const startMs = Date.parse(started_at);
-    if (nowMs - startMs >= RECENT_EXIT_MS) return [];
-
-    const processName = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
-    const kill = [...kills.matchAll(/^\[ *([\d.]+)\] (.*?\((\S+)\))/gm)].findLast(
-      ([, seconds, , name]) =>
-        name === processName &&
-        Math.abs(kernelStartMs + Number(seconds) * 1000 - startMs) < KILL_TOLERANCE_MS,
-    );
-    return [[service, { kernel_line: kill?.[2] ?? null }] as const];
-  });
+  const kernelKills = parseKernelKills(kills, kernelStartMs);
+  const recentExits = crashed
+    .map(({ container }) => container)
+    .filter(({ started_at }) => nowMs - Date.parse(started_at) < RECENT_EXIT_MS)
+    .map(container => {
+      const kill = kernelKills.findLast(candidate => explainsRestart(candidate, container));
+      return [container.service, { kernel_line: kill?.line ?? null }] as const;
+    });
 
   return {
     crashing_since: Object.fromEntries(countedSince),
-    ...(exits.length > 0 && { recent_exits: Object.fromEntries(exits) }),
+    ...(recentExits.length > 0 && { recent_exits: Object.fromEntries(recentExits) }),
   };
+}
+
+function hasCrashedAfterBoot({ container, createdAt }: CreatedContainer, bootMs: number): boolean {
+  const isOlderThanBoot = Date.parse(createdAt) < bootMs;
+  const hasRunSinceBoot = Date.parse(container.started_at) < bootMs + BOOT_MS;
+  return container.restarts > 0 && !(isOlderThanBoot && hasRunSinceBoot);
+}
+
+interface KernelKill {
+  readonly atMs: number;
+  readonly processName: string;
+  /** The kernel's words, up to that name. */
+  readonly line: string;
+}
+
+/** Reads lines such as `[604.000123] Out of memory: Killed process 4711 (java) total-vm:…`. */
+const parseKernelKills = (dmesg: string, kernelStartMs: number): KernelKill[] =>
+  [...dmesg.matchAll(/^\[ *([\d.]+)\] (.*?\((\S+)\))/gm)].map(
+    ([, seconds, line = '', processName = '']) => ({
+      atMs: kernelStartMs + Number(seconds) * 1000,
+      processName,
+      line,
+    }),
+  );
+
+function explainsRestart(kill: KernelKill, { service, started_at }: Container): boolean {
+  const processName = service === 'starrocks-fe' ? 'java' : 'starrocks_be';
+  const distanceMs = Math.abs(kill.atMs - Date.parse(started_at));
+  return kill.processName === processName && distanceMs < KILL_TOLERANCE_MS;
 }

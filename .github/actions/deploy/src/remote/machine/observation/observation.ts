@@ -415,7 +415,7 @@ function containerFields(facts: Facts, context: ObservationContext) {
       unlisted_containers: facts.find('docker-error') === 'no-answer' ? 'no-answer' : 'error',
     }),
     ...parseRecentExits(ownInspected, {
-      uptime: facts.text('uptime'),
+      bootFiles: facts.text('uptime'),
       kills: facts.text('kills'),
       nowMs,
     }),
