@@ -12,41 +12,71 @@ interface AssessedRun extends Pick<RunReport, 'mode' | 'outcome'> {
 
 const GOOD_OUTCOMES: readonly RunOutcome[] = ['converged', 'unchanged', 'changed', 'draining'];
 
+/** One reason for which the state of the cluster makes a command's own outcome worse. */
+interface Worsening {
+  readonly from: readonly RunOutcome[] | 'any';
+  readonly to: 'differs' | 'failed';
+  readonly applies: boolean;
+}
+
 /**
  * No command ends well while clients cannot read or write. A command that changes nothing does not either while they may
  * fail, or while a run has stopped halfway. Neither such a command nor a deploy does while no BE could be read.
  */
-export function worsenedByAssessment({
-  mode,
-  outcome,
-  assessment,
-  dryRun,
-  isOutageRequested,
-}: AssessedRun): RunOutcome {
+export function worsenedByAssessment(run: AssessedRun): RunOutcome {
+  const { assessment, outcome } = run;
   if (assessment == null) return outcome;
-  const { state, unfinished, verdict } = assessment;
-  const isOutage = state === 'outage' && isOutageRequested !== true;
 
-  // `differs` would leave the job of a deploy green. A plan keeps it, because its steps may be the cure.
+  const worsening = worseningsOf(run, assessment).find(
+    ({ from, applies }) => applies && (from === 'any' || from.includes(outcome)),
+  );
+  return worsening?.to ?? outcome;
+}
+
+/** The rows that fail a command come first. */
+function worseningsOf(
+  { mode, dryRun, isOutageRequested }: AssessedRun,
+  { state, unfinished, verdict, backends_unread }: NonNullable<RunReport['assessment']>,
+): readonly Worsening[] {
   const isChange = VERB_DESCRIPTIONS[mode].kind === 'change' && dryRun !== true;
-  const isBlindDeploy = isChange && mode === 'deploy' && assessment.backends_unread === true;
-  if (((isOutage && isChange) || isBlindDeploy) && outcome === 'differs') return 'failed';
-  if (isOutage && mode === 'diagnose') return 'failed';
-  if (!GOOD_OUTCOMES.includes(outcome)) return outcome;
+  const isDeploy = mode === 'deploy' && isChange;
+  const isDeployPreview = mode === 'plan' || (mode === 'deploy' && !isChange);
+  const onlyReports = reportsOnCluster(mode);
 
-  // A drift check reports every trouble as a difference, and raises the alarm by its issue.
-  if (isOutage) return mode === 'drift' ? 'differs' : 'failed';
-  if (state === 'unknown' && reportsOnCluster(mode)) return 'differs';
-  if (unfinished[0]?.state === 'running') return outcome;
+  const isOutage = state === 'outage' && isOutageRequested !== true;
+  const areBackendsUnread = backends_unread === true;
+  // While another run works, its steps explain every trouble short of an outage.
+  const isAtRest = unfinished[0]?.state !== 'running';
 
-  const callsClusterWell = reportsOnCluster(mode) || mode === 'plan' || mode === 'deploy';
-  if (assessment.backends_unread === true && callsClusterWell)
-    return isBlindDeploy ? 'failed' : 'differs';
-  if (mode === 'diagnose') return verdict.length > 0 ? 'differs' : outcome;
+  const good = GOOD_OUTCOMES;
+  return [
+    { from: 'any', to: 'failed', applies: isOutage && mode === 'diagnose' },
+    // A drift check reports every trouble as a difference, and raises the alarm by its issue.
+    { from: good, to: 'failed', applies: isOutage && mode !== 'drift' },
+    { from: good, to: 'failed', applies: isAtRest && areBackendsUnread && isDeploy },
+    // `differs` would leave the job of a deploy green. A plan keeps it, because its steps may be the cure.
+    { from: ['differs'], to: 'failed', applies: isOutage && isChange },
+    { from: ['differs'], to: 'failed', applies: areBackendsUnread && isDeploy },
 
-  // Even a deploy without a step ends such a run.
-  const previewsDeploy = mode === 'plan' || (mode === 'deploy' && dryRun === true);
-  return unfinished.length > 0 && (reportsOnCluster(mode) || previewsDeploy) ? 'differs' : outcome;
+    { from: good, to: 'differs', applies: isOutage },
+    { from: good, to: 'differs', applies: state === 'unknown' && onlyReports },
+    {
+      from: good,
+      to: 'differs',
+      applies: isAtRest && areBackendsUnread && (onlyReports || isDeployPreview),
+    },
+    { from: good, to: 'differs', applies: isAtRest && mode === 'diagnose' && verdict.length > 0 },
+    // A real deploy has ended such a run, even without a step.
+    {
+      from: good,
+      to: 'differs',
+      applies:
+        isAtRest &&
+        unfinished.length > 0 &&
+        mode !== 'diagnose' &&
+        (onlyReports || isDeployPreview),
+    },
+  ];
 }
 
 /** For `look` and `doctor`, which are no runs. @param hasFault whether their own checks have failed */
