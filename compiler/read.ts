@@ -255,7 +255,7 @@ function clusterOf(draft: UnvalidatedCluster, ports: AllocatedPorts, previous: u
   };
 }
 
-/** What the BEs and the compute node of a machine run. */
+/** The image and release of a machine's BEs and of its compute node. */
 type BeProgram = Pick<Be, 'release' | 'image'>;
 
 /** Returns the image of each service. Default images come from `images.registry`, if that is set. */

@@ -1,4 +1,5 @@
 import { shortCommand } from '../base/command-text.ts';
+import { ROOT_PASSWORD_VARIABLE } from '../base/password-variables.ts';
 import type { Cluster, ContainerFile } from '../model/cluster.ts';
 import { markdownCodeSpan } from './escape.ts';
 
@@ -24,7 +25,7 @@ function passwords({ user, password_env }: Cluster): ListedSecret[] {
   const what = `the password of \`root\`, which is at first that of ${markdownCodeSpan(user)}`;
   return [
     ofDeploys,
-    { places: ['STARROCKS_ROOT_PASSWORD'], what, howToChange: `Run ${run('password --root')}.` },
+    { places: [ROOT_PASSWORD_VARIABLE], what, howToChange: `Run ${run('password --root')}.` },
   ];
 }
 

@@ -1,3 +1,4 @@
+import { DEFAULT_PASSWORD_VARIABLE } from '../base/password-variables.ts';
 import type { ClusterYamlFinding } from '../diagnostics/diagnostic.ts';
 import { parseBooleanWord } from '../forms/value-kinds.ts';
 import type { ConfLines } from '../schema/settings.ts';
@@ -100,7 +101,7 @@ export const deployUserOf = ({ starrocks: { user } }: UnvalidatedCluster): strin
 export function declaredPasswordEnvName(draft: UnvalidatedCluster): string | null {
   const written = draft.password?.kind === 'scalar' ? draft.password.value : null;
   if (typeof written === 'string') return written;
-  return written === false ? null : 'STARROCKS_PASSWORD';
+  return written === false ? null : DEFAULT_PASSWORD_VARIABLE;
 }
 
 /** Whether cluster.yaml leaves root's password to the default: it has neither `password` nor a deploy user. */

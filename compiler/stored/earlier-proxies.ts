@@ -1,4 +1,4 @@
-/** What the proxies of earlier versions did, and how to recognise them. */
+/** Recognises the proxies of earlier versions, and says how they behaved. */
 import { jsonField } from '../contract/read-cluster-json.ts';
 
 /** The SHA-256 of haproxy.sh from 0.3.0 to 0.12.0. It reaches a machine together with haproxy.cfg. */

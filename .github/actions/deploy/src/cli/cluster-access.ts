@@ -1,4 +1,5 @@
 import { quoteCommand } from '#compiler/base/command-text.ts';
+import { DEFAULT_PASSWORD_VARIABLE } from '#compiler/base/password-variables.ts';
 import { looksLikeMistypedAddress, shortIpv6, splitPort } from '#compiler/contract/address.ts';
 import type { ClusterJson, CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { DeployError } from '../base/error.ts';
@@ -170,9 +171,6 @@ export function parseFeAddress(given: string): {
 }
 
 const TRIES = 3;
-
-/** The default environment variable for the StarRocks password. The sample cluster.yaml uses the same name. */
-export const DEFAULT_PASSWORD_VARIABLE = 'STARROCKS_PASSWORD';
 
 interface PasswordPromptSubject {
   readonly user: string;

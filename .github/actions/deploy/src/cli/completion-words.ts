@@ -6,7 +6,7 @@ export interface CompletedOption {
   /** Such as `--hosts`. */
   readonly flag: string;
   readonly summary: string;
-  /** What follows the flag. A `path` is on the person's own computer, and a `text` cannot be completed. */
+  /** The kind of value after the flag. A `path` is on the person's own computer, and a `text` cannot be completed. */
   readonly value: 'none' | 'text' | 'path';
 }
 

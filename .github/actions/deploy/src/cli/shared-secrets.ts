@@ -1,22 +1,22 @@
 /** A shell has one set of variables for all clusters, so the secrets of production may be there when staging is deployed. */
+
 import { join, resolve } from 'node:path';
+import {
+  DEFAULT_PASSWORD_VARIABLE,
+  ROOT_PASSWORD_VARIABLE,
+} from '#compiler/base/password-variables.ts';
 import { readTextIfExists } from '#compiler/command/compiled-folder.ts';
 import { findClusters, repositoryRootOf } from '#compiler/command/find-clusters.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { readClusterJson } from '#compiler/contract/read-cluster-json.ts';
 import { isSecretGiven } from '../base/secret-sources.ts';
 import { VERB_DESCRIPTIONS, type Verb } from '../base/verbs.ts';
-import {
-  newPasswordEnvName,
-  ROOT_PASSWORD_VARIABLE,
-  withLoginOf,
-} from '../features/password/change-password.ts';
+import { newPasswordEnvName, withLoginOf } from '../features/password/change-password.ts';
 import { ownVariableName, secretVariablesOf, variableInUse } from '../remote/repository/secrets.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { wrapText } from '../report/terminal-text.ts';
 import { askYesNo } from './ask.ts';
 import { passwordOwnerOf } from './ask-password.ts';
-import { DEFAULT_PASSWORD_VARIABLE } from './cluster-access.ts';
 import { printNotice } from './output.ts';
 
 interface ClusterChoice {

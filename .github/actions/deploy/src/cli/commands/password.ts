@@ -1,4 +1,4 @@
-import { ROOT_PASSWORD_VARIABLE } from '../../features/password/change-password.ts';
+import { ROOT_PASSWORD_VARIABLE } from '#compiler/base/password-variables.ts';
 import { SHARED_OPTIONS, timeoutsOption, withClusterOptions } from '../options.ts';
 import { defineClusterCommand } from '../run-in-terminal.ts';
 

@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import type { Command } from 'commander';
 import { encodingOf } from '#compiler/base/decode-text.ts';
 import { plural } from '#compiler/base/message-text.ts';
+import { DEFAULT_PASSWORD_VARIABLE } from '#compiler/base/password-variables.ts';
 import { describeCharacter } from '#compiler/source/file-characters.ts';
 import { lineNumberAt } from '#compiler/source/node.ts';
 import { DeployError } from '../../base/error.ts';
@@ -33,7 +34,6 @@ import {
 } from '../../report/sql-result.ts';
 import {
   type ClusterAccessOptions,
-  DEFAULT_PASSWORD_VARIABLE,
   openSshPoolWithUserKeys,
   parseFeAddress,
   sshTunnelsToFrontends,

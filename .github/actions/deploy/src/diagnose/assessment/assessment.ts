@@ -184,6 +184,7 @@ export function assessFacts(
   const isWell = ownState === 'healthy' || ownState === 'warning';
   const state = isWell && work !== null ? 'unfinished' : ownState;
 
+  // Only reads count here: an unread `write_quorum` leaves writes unknown, and must not remove the warning of the next failure.
   const servesWhileDegraded = state === 'degraded' && clients.reads.answer === 'yes';
   const reserve = servesWhileDegraded
     ? reserveSentences(clients, nextFailure, facts.defaultReplicas)

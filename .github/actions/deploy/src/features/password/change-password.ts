@@ -1,4 +1,5 @@
 import { adviceForGitHub, quoteCommand } from '#compiler/base/command-text.ts';
+import { ROOT_PASSWORD_VARIABLE } from '#compiler/base/password-variables.ts';
 import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { DeployError, type Problem } from '../../base/error.ts';
 import {
@@ -58,9 +59,6 @@ export interface PasswordChangeRequest extends PasswordChange {
   /** The passwords that the person typed at a prompt, because their variables are not set. */
   readonly typed?: { readonly old: boolean; readonly new: boolean };
 }
-
-/** Holds root's password for `password --root`, because the variable of cluster.yaml holds the deploy user's. */
-export const ROOT_PASSWORD_VARIABLE = 'STARROCKS_ROOT_PASSWORD';
 
 /** Whose password a command needs: that of the user as which deploys log in, or root's. Without a deploy user, both are one. */
 export type PasswordOwner = 'deploys' | 'root';

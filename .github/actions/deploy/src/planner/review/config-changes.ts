@@ -1,4 +1,5 @@
 import { createTwoFilesPatch, OMIT_HEADERS } from 'diff';
+import { DEFAULT_PASSWORD_VARIABLE } from '#compiler/base/password-variables.ts';
 import { hostNameDerivedFromIp, hostPort, splitHostFilePath } from '#compiler/contract/address.ts';
 import { type ClusterReleases, releaseOn } from '#compiler/contract/canary.ts';
 import type {
@@ -272,7 +273,7 @@ function passwordWarning({
     return `The StarRocks password is taken from ${newValue}. The deploy sets it, and ${PASSWORDLESS_CLIENTS_FAIL}.`;
 
   const [oldVariable, newVariable] = [oldValue, newValue].map(value =>
-    value === BY_DEFAULT ? 'STARROCKS_PASSWORD' : value,
+    value === BY_DEFAULT ? DEFAULT_PASSWORD_VARIABLE : value,
   );
   const sentences = [
     ...(oldVariable === newVariable

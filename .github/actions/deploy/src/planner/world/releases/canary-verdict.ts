@@ -37,7 +37,7 @@ export interface NodeFigures {
   readonly process: KnownOrUnknown<ProcessFigures>;
 }
 
-/** What the FEs' machines know of a canary. */
+/** A canary, as the FEs' machines have recorded it. */
 export interface CanaryRecord extends Canary {
   /** The reasons of the verdict "worse" that it had when a run restarted it, which resets its figures. */
   readonly was_worse?: readonly string[];

@@ -99,7 +99,7 @@ export function withEarlierVerdict(view: ClusterView, { version, hosts }: Canary
   return { version, hosts, ...(was_worse !== undefined && { was_worse }) };
 }
 
-/** What a deploy has still to do about the canary: start it, promote it, or take it back. */
+/** The work that a deploy has left for the canary: start it, promote it, or take it back. */
 export const pendingCanaryChanges = memoize((view: ClusterView): readonly CanaryChange[] => {
   const canary = runningCanary(view);
   const running = { version: oldestRunningRelease(view), ...(canary !== null && { canary }) };

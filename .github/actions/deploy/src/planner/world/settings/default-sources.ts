@@ -1,4 +1,4 @@
-/** What the defaults of a node follow from. */
+/** The facts from which the defaults of a node follow. */
 export interface DefaultSources {
   /** The release that the node runs. */
   readonly release: string;

@@ -198,7 +198,7 @@ class ShellSession implements MachineSession {
 
   async observe(): Promise<ObservedMachine> {
     const askedAtMs = Date.now();
-    const response = await this.#ask({ operationName: 'observe' }, 'it was being checked');
+    const response = await this.#askForObservation();
     return this.#parseMachine(response, askedAtMs);
   }
 
@@ -230,11 +230,15 @@ class ShellSession implements MachineSession {
   async #observeBehind(operation: Promise<void>): Promise<ObservedMachine | null> {
     const [begunAtMs, response] = await Promise.all([
       operation.then(() => Date.now()),
-      this.#ask({ operationName: 'observe' }, 'it was being checked'),
+      this.#askForObservation(),
     ]);
     const machine = this.#parseMachine(response, begunAtMs);
     const changeMs = machine.clock_skew_ms - this.#context.cachedFacts.clock_skew_ms;
     return Math.abs(changeMs) > STEADY_SKEW_MS ? null : machine;
+  }
+
+  #askForObservation(): Promise<SessionResponse> {
+    return this.#ask({ operationName: 'observe' }, 'it was being checked');
   }
 
   async logs(service: ServiceName, lines: number): Promise<string> {
