@@ -1,4 +1,4 @@
-/** The health check that puts a canary's verdict into reports, and the consent that overrules that verdict. */
+/** The health check that puts a canary's rating into reports, and the consent that overrules that rating. */
 
 import { type Advice, anyOf, DEPLOY, revertKey, way, worded } from '../base/way-out.ts';
 import { type CanaryFacts, failure, type HealthCheck } from './health-check.ts';

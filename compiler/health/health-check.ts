@@ -175,11 +175,12 @@ export interface BucketFacts {
 }
 
 /** `unknown`: the canary, or each node to compare it with, could not be read. */
-export type CanaryVerdict = 'no-difference' | 'worse' | 'too-little-work' | 'unknown';
+export type CanaryRating = 'no-difference' | 'worse' | 'too-little-work' | 'unknown';
 
 export interface CanaryFacts {
   readonly version: string;
-  readonly verdict: CanaryVerdict;
+  /** The rating. `--json` and the manual call it the verdict. */
+  readonly verdict: CanaryRating;
   /** Sentences with the figures that have decided; [] for `no-difference`. */
   readonly reasons: readonly string[];
 }

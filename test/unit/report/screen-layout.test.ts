@@ -24,7 +24,7 @@ const contents: fc.Arbitrary<ScreenContent> = fc.record({
     .tuple(notes('error', 1), notes('warning', 0), notes('notice', 0))
     .map(all => all.flat()),
   machineTable: lines('TABLE', 20),
-  canary: fc.record({ verdict: lines('CANARY', 4), figures: lines('TABLE', 3) }),
+  canary: fc.record({ rating: lines('CANARY', 4), figures: lines('TABLE', 3) }),
   capacity: lines('TABLE', 4),
   whereToFindMore: fc.constant(''),
 });

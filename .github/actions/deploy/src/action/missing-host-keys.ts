@@ -17,12 +17,12 @@ interface ChangeWithKeys {
   readonly keys: { readonly before: string; readonly after: string };
 }
 
-interface HostKeyVerdict {
+interface HostKeyObjections {
   readonly refusal: Problem | null;
   readonly warnings: readonly string[];
 }
 
-const NOTHING_MISSING: HostKeyVerdict = { refusal: null, warnings: [] };
+const NOTHING_MISSING: HostKeyObjections = { refusal: null, warnings: [] };
 
 /**
  * Refuses a change after which an SSH server newly lacks its host key. Only warns if a workflow may give the deploy keys
@@ -31,7 +31,7 @@ const NOTHING_MISSING: HostKeyVerdict = { refusal: null, warnings: [] };
 export function checkHostKeysOfChange(
   change: ChangeWithKeys,
   knownHostsFile: string,
-): HostKeyVerdict {
+): HostKeyObjections {
   const servers = serversNewlyWithoutKey(change);
   if (servers.length === 0 || isManagedWithoutKeys(change)) return NOTHING_MISSING;
 

@@ -22,8 +22,8 @@ import {
 } from './cluster-access.ts';
 
 /** The result of a test login. `new`: the StarRocks user has no password yet. `unknown`: no FE answers. */
-type Verdict = 'right' | 'wrong' | 'new' | 'unknown';
-export type TestLoginWithPassword = (password: string | null) => Promise<Verdict>;
+type LoginAnswer = 'right' | 'wrong' | 'new' | 'unknown';
+export type TestLoginWithPassword = (password: string | null) => Promise<LoginAnswer>;
 
 const TRIES = 3;
 
@@ -69,11 +69,11 @@ export async function askStarRocksPassword(
     const password = await promptForSecret(`${question}: `, variable);
     if (!password) return null;
 
-    const verdict = await testLogin(password);
+    const answer = await testLogin(password);
     // If the cluster has no password yet, a deploy sets the typed one. A typo would lock everybody out, so ask twice.
     const maySetPassword =
-      VERB_DESCRIPTIONS[mode].kind === 'change' && (verdict === 'new' || verdict === 'unknown');
-    if (verdict === 'wrong') {
+      VERB_DESCRIPTIONS[mode].kind === 'change' && (answer === 'new' || answer === 'unknown');
+    if (answer === 'wrong') {
       process.stderr.write('StarRocks rejected this password.\n');
     } else if (
       maySetPassword &&
@@ -126,7 +126,7 @@ async function checkPassword(
   password: string | null,
   cluster: ClusterJson,
   options: Options,
-): Promise<Verdict> {
+): Promise<LoginAnswer> {
   const { user = ROOT_USER, timeouts, fe_ports } = cluster;
   const timeoutMs = timeouts.query * 1000;
   using pool = await openSshPoolWithUserKeys(options, cluster);

@@ -1,6 +1,6 @@
-import type { CanaryVerdict } from '#compiler/health/health-check.ts';
+import type { CanaryRating } from '#compiler/health/health-check.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
-import { earlierVerdictText } from '../planner/world/releases/canary-comparison.ts';
+import { earlierRatingText } from '../planner/world/releases/canary-comparison.ts';
 import type { CanaryComparison, NodeFigures } from '../planner/world/releases/canary-verdict.ts';
 import { sumOfCounts } from '../planner/world/releases/compare-canary.ts';
 import { addressRangeText } from './addresses.ts';
@@ -16,7 +16,7 @@ import type { RunReport } from './run-report.ts';
 import { padToWidth, wrapText } from './terminal-text.ts';
 import { hasBegunSteps } from './verdict.ts';
 
-const VERDICT_TEXTS: Readonly<Record<CanaryVerdict, string>> = {
+const RATING_TEXTS: Readonly<Record<CanaryRating, string>> = {
   'no-difference': 'no difference seen',
   worse: 'worse',
   'too-little-work': 'too little work to tell',
@@ -36,8 +36,8 @@ const lacksLocalTablets = ({ process }: NodeFigures): boolean =>
 const shownComparison = (report: RunReport): CanaryComparison | undefined =>
   hasBegunSteps(report) ? undefined : report.canary;
 
-/** Returns the verdict and its figures for a terminal or a log; [] without a canary. */
-export function canaryVerdictLines(report: RunReport): string[] {
+/** Returns the rating and its figures for a terminal or a log; [] without a canary. */
+export function canaryRatingLines(report: RunReport): string[] {
   const comparison = shownComparison(report);
   if (comparison === undefined) return [];
 
@@ -48,7 +48,7 @@ export function canaryVerdictLines(report: RunReport): string[] {
       .map((cell, index) => padToWidth(cell, widths[index] ?? 0))
       .join('  ')
       .trimEnd();
-  return [...wrapText(verdictSentences(comparison, report), 0), ...rows.map(line)];
+  return [...wrapText(ratingSentences(comparison, report), 0), ...rows.map(line)];
 }
 
 export function canarySection(report: RunReport): PageSection {
@@ -58,7 +58,7 @@ export function canarySection(report: RunReport): PageSection {
   return allOrNothingPageSection(2, [
     '### Canary',
     '',
-    escapeMarkdown(verdictSentences(comparison, report)),
+    escapeMarkdown(ratingSentences(comparison, report)),
     '',
     ...markdownHeader(HEADER),
     ...figureRows(comparison).map(row => markdownRow(row.map(escapeMarkdown))),
@@ -66,7 +66,7 @@ export function canarySection(report: RunReport): PageSection {
   ]);
 }
 
-function verdictSentences(
+function ratingSentences(
   comparison: CanaryComparison,
   { findings, problems, waiting = [] }: RunReport,
 ): string {
@@ -81,8 +81,8 @@ function verdictSentences(
   );
 
   return [
-    `Canary ${version} on ${addressRangeText(hosts)}: ${VERDICT_TEXTS[verdict]}${isTrouble && accepted ? ', but accepted' : ''}.`,
-    ...[...reasons, ...earlierVerdictText(comparison)].filter(sentence =>
+    `Canary ${version} on ${addressRangeText(hosts)}: ${RATING_TEXTS[verdict]}${isTrouble && accepted ? ', but accepted' : ''}.`,
+    ...[...reasons, ...earlierRatingText(comparison)].filter(sentence =>
       messages.every(message => !message.includes(sentence)),
     ),
     ...(unread.length === 0 ? [] : [`Not read: ${addressRangeText([...new Set(unread)])}.`]),

@@ -42,7 +42,7 @@ export interface PlanCommentContext {
 }
 
 /**
- * Renders the plan for a pull request: verdict and dangers first, then the steps, the machines, and the quorum and
+ * Renders the plan for a pull request: headline and dangers first, then the steps, the machines, and the quorum and
  * replicas that remain.
  * @param limit in bytes; GitHub counts characters, which are never more
  */

@@ -3,7 +3,7 @@ import { textWidth } from '#compiler/base/text-columns.ts';
 import { PRINTED_BY_STATUS } from '#compiler/health/cluster-checks.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
-import { canaryVerdictLines } from './canary-text.ts';
+import { canaryRatingLines } from './canary-text.ts';
 import { capacityLines } from './capacity-text.ts';
 import { timelineLines } from './gantt.ts';
 import { interruptionText } from './interruption-text.ts';
@@ -98,7 +98,7 @@ export function renderRunAsPlainText(
     logged([...uncommittedNotes(report), ...warningsBesideHeadline(report).map(warningNote)]),
     hostLines(report, paint),
     machineTable(report, paint),
-    canaryVerdictLines(report),
+    canaryRatingLines(report),
     capacityLines(report, 'all'),
     [
       nodeTable('frontends', report.frontends, widthLimit),

@@ -147,7 +147,7 @@ export interface RunReport {
   readonly machines_after?: readonly MachineState[];
   /** Only for `status` and `verify`. Absent on object storage, and if no data disk could be read. */
   readonly capacity?: Capacity;
-  /** The verdict on the canary that ran when the run began; absent without one, or if the run had no use for it. */
+  /** The rating of the canary that ran when the run began; absent without one, or if the run had no use for it. */
   readonly canary?: CanaryComparison;
   /** The nodes that did not work when the run last looked, as `address/service`; absent if it has seen none. */
   readonly unhealthy_nodes?: readonly string[];

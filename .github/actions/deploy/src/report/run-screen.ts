@@ -13,7 +13,7 @@ import { type Deviation, isAboutHostOf, isUnreadFact } from '../planner/verify/d
 import { roughDuration } from '../planner/verify/time-span.ts';
 import type { StepAction } from '../planner/world/step.ts';
 import { addressRangeText } from './addresses.ts';
-import { canaryVerdictLines } from './canary-text.ts';
+import { canaryRatingLines } from './canary-text.ts';
 import { capacityLines } from './capacity-text.ts';
 import { briefInterruptionText } from './interruption-text.ts';
 import { machineTable } from './machine-table.ts';
@@ -79,7 +79,7 @@ export function renderRunSummaryScreen(
         VERB_DESCRIPTIONS[report.mode].isPreview || report.mode === 'deploy'
           ? windowLines(report)
           : [],
-      canary: splitCanaryLines(canaryVerdictLines(report)),
+      canary: splitCanaryLines(canaryRatingLines(report)),
       capacity: capacityLines(report, 'screen'),
       notes: runNotes(report, plan),
       whereToFindMore: stopsNodes
@@ -97,7 +97,7 @@ export function renderRunSummaryScreen(
 function splitCanaryLines(lines: readonly string[]): NonNullable<ScreenContent['canary']> {
   const header = lines.findIndex(line => line.startsWith(' '));
   const end = header < 0 ? lines.length : header;
-  return { verdict: lines.slice(0, end), figures: lines.slice(end) };
+  return { rating: lines.slice(0, end), figures: lines.slice(end) };
 }
 
 /** A verdict does not introduce the steps that `drift` lists below it. */

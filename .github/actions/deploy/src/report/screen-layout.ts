@@ -25,7 +25,7 @@ export interface ScreenContent {
   /** The steps that wait for the restart window, below a sentence about them. */
   readonly windowLines?: Block;
   readonly machineTable: Block;
-  readonly canary?: { readonly verdict: Block; readonly figures: Block };
+  readonly canary?: { readonly rating: Block; readonly figures: Block };
   readonly capacity?: Block;
   /** The last line, which says where to find what the screen leaves out; '' for none. */
   readonly whereToFindMore: string;
@@ -119,14 +119,14 @@ export function renderScreen(
     Math.min(MAX_BRIEF_NOTE_LINES, linesOfTerminal({}) - headline.length - 1),
   );
   const window = room.take(windowLines, 1 + MIN_TABLE_LINES);
-  const canaryVerdict = room.take(canary?.verdict ?? []);
+  const canaryRating = room.take(canary?.rating ?? []);
   const table = room.take(firstLines(MAX_TABLE_LINES, content.machineTable), MIN_TABLE_LINES);
   const notices = room.takeNotes(
     notes
       .filter(({ severity }) => severity === 'notice')
       .map(note => renderNoteForTerminal(note, colour)),
   );
-  const canaryFigures = room.take(canaryVerdict.length === 0 ? [] : (canary?.figures ?? []));
+  const canaryFigures = room.take(canaryRating.length === 0 ? [] : (canary?.figures ?? []));
   const showsCapacity = room.fitsInPlaceOfFooter(capacity);
 
   const omitted = notes.length - troubles.length - notices.length;
@@ -135,13 +135,13 @@ export function renderScreen(
   const pointer = lacksCapacity ? '--details also shows the capacity.' : content.whereToFindMore;
   const footer = room.hasOverflown ? `${omission}--details shows everything.` : pointer;
 
-  const hasTables = table.length + canaryVerdict.length > 0;
+  const hasTables = table.length + canaryRating.length > 0;
   const blocks = [
     paint(style, headline),
     phases,
     window,
     ...(hasTables
-      ? [troubles.flat(), table, [...canaryVerdict, ...canaryFigures]]
+      ? [troubles.flat(), table, [...canaryRating, ...canaryFigures]]
       : [[...troubles, ...notices].flat()]),
     showsCapacity ? capacity : [],
     hasTables ? notices.flat() : [],

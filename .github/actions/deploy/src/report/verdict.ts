@@ -388,7 +388,7 @@ function areChangedHostsDone(report: RunReport): boolean {
 const MAX_NAMED_HOSTS = 5;
 
 /** Counts the nodes and machines with a diagnosis. A diagnosis of the whole cluster is neither. */
-function unhealthyVerdict({ cluster, diagnoses }: RunReport): string {
+function unhealthyResultSentence({ cluster, diagnoses }: RunReport): string {
   const places = [...new Set(diagnoses.map(diagnosis => diagnosis.node))].filter(
     place => place !== 'cluster',
   );
@@ -421,7 +421,7 @@ function singleTaskResult(report: RunReport): string | null {
 
 function diagnoseResult(report: RunReport): string {
   const { cluster, diagnoses, findings, assessment } = report;
-  if (diagnoses.length > 0) return unhealthyVerdict(report);
+  if (diagnoses.length > 0) return unhealthyResultSentence(report);
 
   const isHealthy =
     assessment?.state === 'healthy' && findings.length === 0 && assessment.caveat === undefined;

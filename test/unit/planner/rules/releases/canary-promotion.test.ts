@@ -8,7 +8,7 @@ import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { parseRecentExits } from '#deploy/remote/machine/nodes/exits.ts';
 import * as metrics from '#deploy/remote/starrocks/nodes/read-metrics.ts';
-import { canaryVerdictLines } from '#deploy/report/canary-text.ts';
+import { canaryRatingLines } from '#deploy/report/canary-text.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
 import { keepWorseVerdict } from '#deploy/run/health/keep-canary-verdict.ts';
@@ -155,7 +155,7 @@ describe('status', () => {
     const report = { ...reportOf('status', desired, world), advice: [] };
 
     expect(report.canary?.verdict).toBe('no-difference');
-    expect(canaryVerdictLines(report).join(' ')).toMatch(
+    expect(canaryRatingLines(report).join(' ')).toMatch(
       /Not compared on nodes without local tablets: compactions, versions.* canary .* 2\/12K +3\/400 +- +- +25 %/,
     );
   });

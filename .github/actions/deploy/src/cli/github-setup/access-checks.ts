@@ -11,7 +11,7 @@ import type { RepositoryFeatures } from '../../remote/github/repository-features
 import { checkRulesOfMain } from './branch-checks.ts';
 import { environmentCommand, ghApiCommand, reviewersCommand } from './commands.ts';
 import { checkCodeOwnersOnMain, checkOperatorsOnMain } from './operator-checks.ts';
-import { checkSetting, type SettingVerdict } from './setting-check.ts';
+import { checkSetting, type SettingJudgement } from './setting-check.ts';
 
 /** Returns the checks in the order of the set-up, without those that the plan does not offer. */
 export async function checkGitHubAccess(
@@ -27,7 +27,7 @@ export async function checkGitHubAccess(
   const operators = await checkOperatorsOnMain(github, isReviewed ? 'warn' : 'fail');
   if (!features.hasProtection) return [operators];
 
-  const judgeReviewers = async (): Promise<SettingVerdict> => {
+  const judgeReviewers = async (): Promise<SettingJudgement> => {
     if (await readReviewers()) return ['ok', 'has reviewers'];
     const finding = 'has no reviewers, so no run waits for an approval';
     if (features.hasReviewers === null)
@@ -62,7 +62,7 @@ interface BranchPolicies {
   }[];
 }
 
-async function judgeEnvironment(github: GitHub, name: string): Promise<SettingVerdict> {
+async function judgeEnvironment(github: GitHub, name: string): Promise<SettingJudgement> {
   const environment = await fetchEnvironment(github, name);
   if (environment === null) return ['fail', 'is missing'];
   if (hasRequiredReviewers(environment))

@@ -14,7 +14,7 @@ import {
 import type { GitHub } from '../../remote/github/client.ts';
 import type { RepositoryFeatures } from '../../remote/github/repository-features.ts';
 import { REQUIRE_GATE_LINE, renameToMainCommand, requireReviewCommand } from './commands.ts';
-import { checkSetting, type SettingVerdict } from './setting-check.ts';
+import { checkSetting, type SettingJudgement } from './setting-check.ts';
 
 /**
  * Our workflows deploy only main, and GitHub starts scheduled and manual runs only if the default branch has their file:
@@ -28,7 +28,7 @@ export async function checkDefaultBranch(
   if (defaultBranch === 'main') return [];
 
   const rename = lineFix(renameToMainCommand(defaultBranch));
-  const judge = async (): Promise<SettingVerdict> =>
+  const judge = async (): Promise<SettingJudgement> =>
     (await fetchBranchTip(github, 'main')) === null
       ? ['fail', `is ${defaultBranch}, but the workflows deploy, watch and back up only from main`]
       : [
@@ -68,7 +68,7 @@ export function checkRulesOfMain(
   );
 }
 
-const PROTECTED: SettingVerdict = [
+const PROTECTED: SettingJudgement = [
   'ok',
   'requires a review from code owners, and the check gate on an up-to-date branch',
 ];

@@ -24,7 +24,7 @@ import {
 import { CODE_OWNERS_FILES } from '../../remote/repository/privileged-files.ts';
 import { HERE } from '../../report/doctor-report.ts';
 import { ADD_OPERATOR_FIX } from './commands.ts';
-import { checkSetting, type SettingVerdict } from './setting-check.ts';
+import { checkSetting, type SettingJudgement } from './setting-check.ts';
 
 const OPERATORS_CHECK = `file ${OPERATORS_FILE}`;
 const CODE_OWNERS_CHECK = 'file CODEOWNERS';
@@ -63,7 +63,7 @@ export const checkOperatorsOnMain = (
     return [ifMissing, `is not on main, so ${danger}a failure mentions nobody`];
   });
 
-function judgeOperators({ logins, ignoredLines, misnamedFile }: Operators): SettingVerdict {
+function judgeOperators({ logins, ignoredLines, misnamedFile }: Operators): SettingJudgement {
   if (misnamedFile !== undefined)
     return [
       'fail',
@@ -92,7 +92,7 @@ export async function checkCodeOwnersOnMain(github: GitHub): Promise<MachineChec
   ];
 }
 
-async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<SettingVerdict> {
+async function judgeCodeOwners(github: GitHub, operators: Operators): Promise<SettingJudgement> {
   const [first, ...otherOperators] = humanOperators(operators);
   if (first === undefined)
     return ['warn', 'can name nobody, because all operators are bots', ADD_OPERATOR_FIX];

@@ -13,7 +13,7 @@ import {
   SET_PULL_REQUEST_RUNNER_FIX,
   SET_RUNNER_LINE,
 } from './commands.ts';
-import { checkSetting, type SettingVerdict } from './setting-check.ts';
+import { checkSetting, type SettingJudgement } from './setting-check.ts';
 
 const PRIVATE_NETWORKS = [
   '10.0.0.0/8',
@@ -25,7 +25,7 @@ const PRIVATE_NETWORKS = [
 ];
 
 /** Judges a cluster without the variable STARROCKS_RUNNER. @param cluster null if it is not compiled */
-export function judgeHostedRunners(cluster: ClusterJson | null): SettingVerdict {
+export function judgeHostedRunners(cluster: ClusterJson | null): SettingJudgement {
   const entryHosts = cluster?.hosts.map(({ ssh }) => (ssh.bastion ?? ssh).host) ?? [];
   const privateAddress = entryHosts.find(
     host =>
@@ -51,7 +51,7 @@ export async function checkGitHubRunners(
 ): Promise<MachineCheck[]> {
   const labelRead = fetchVariable(github, features, 'STARROCKS_RUNNER');
   const label = await nullOnDeployError(labelRead);
-  const noneHosted: SettingVerdict = [
+  const noneHosted: SettingJudgement = [
     'fail',
     'is not set, and Enterprise Server has no hosted runners',
   ];
@@ -113,7 +113,7 @@ const ISOLATION_ADVICE = adviceFix(
   `Start a fresh container for each job, or on Enterprise limit their runner group: see ${RUNNERS_PAGE}`,
 );
 
-function judgeCount(runners: readonly Runner[]): SettingVerdict {
+function judgeCount(runners: readonly Runner[]): SettingJudgement {
   const count = runners.filter(({ status }) => status === 'online').length;
 
   if (count === 0)
@@ -127,7 +127,7 @@ function judgeCount(runners: readonly Runner[]): SettingVerdict {
 function judgeIsolation(
   runners: readonly Runner[] | null,
   { isPublic }: RepositoryFeatures,
-): SettingVerdict {
+): SettingJudgement {
   const danger = `any branch${isPublic ? ' or fork' : ''} can run code on a self-hosted runner, reach the machines from there, and leave something behind that reads the SSH key`;
   if (runners === null || runners.length === 0)
     return ['warn', `could not be checked. By default, ${danger}`];

@@ -26,7 +26,7 @@ import {
   checkPassedSecrets,
   checkStoredSecrets,
 } from './secret-checks.ts';
-import { checkSetting, type SettingVerdict } from './setting-check.ts';
+import { checkSetting, type SettingJudgement } from './setting-check.ts';
 
 /** Describes which GitHub repository to check, and what the workflows of a cluster need there. */
 export interface GitHubSetup extends ClusterWithWorkflows {
@@ -95,7 +95,7 @@ export async function checkGitHubSettings(
   return checks.flat();
 }
 
-function judgePlan({ isPublic, hasProtection }: RepositoryFeatures): SettingVerdict {
+function judgePlan({ isPublic, hasProtection }: RepositoryFeatures): SettingJudgement {
   if (isPublic)
     return [
       'warn',
@@ -109,7 +109,7 @@ function judgePlan({ isPublic, hasProtection }: RepositoryFeatures): SettingVerd
 }
 
 /** One switch lets workflows create and approve pull requests, and its key names only the latter. */
-async function judgePullRequestPermission(github: GitHub): Promise<SettingVerdict> {
+async function judgePullRequestPermission(github: GitHub): Promise<SettingJudgement> {
   const permissions = await github.get<{ readonly can_approve_pull_request_reviews: boolean }>(
     'actions/permissions/workflow',
   );

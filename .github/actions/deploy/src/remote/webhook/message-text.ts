@@ -11,6 +11,7 @@ export interface TeamMessage {
   readonly outcome: string;
   /** The subject of the run, or the findings of `drift`. */
   readonly details: readonly string[];
+  /** The run's result, after the verdict on the cluster if there is one. */
   readonly verdict: string;
   readonly commit: string | null;
   /** The job, else the page of the commit; null if there is neither. */
@@ -49,7 +50,7 @@ export function teamMessageText(message: TeamMessage): string {
     .concat(place)
     .map(inertLine);
 
-  // Only the longest lines are cut, so that the verdict and the link survive any number of details.
+  // Only the longest lines are cut, so that the result and the link survive any number of details.
   for (let limit = MAX_LINE_BYTES; ; limit = Math.floor(limit * 0.9)) {
     const text = lines.map(line => clipToBytes(line, limit)).join('\n');
     if (Buffer.byteLength(text) <= MAX_TEXT_BYTES) return text;

@@ -2,14 +2,14 @@ import { nullOnDeployError } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
 import { readOnlyView } from '../../planner/world/cluster-view.ts';
 import { worldAfterOperation } from '../../planner/world/operation.ts';
-import { runningCanary, withEarlierVerdict } from '../../planner/world/releases/canary.ts';
+import { runningCanary, withEarlierRating } from '../../planner/world/releases/canary.ts';
 import type { World } from '../../planner/world/world.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions } from '../run-state.ts';
 import { compareRunningCanary } from './read-canary.ts';
 
 /**
- * Saves the verdict "worse" on the FEs' machines before a run works on the canary. A start resets its counters and
+ * Saves the rating "worse" on the FEs' machines before a run works on the canary. A start resets its counters and
  * Docker's count of its crashes, and its promotion would then wait for nobody. A failure to save blocks no repair.
  * @param worlds only the observation `before` the locks has the crashes
  * @returns `world`, with the new record
@@ -22,7 +22,7 @@ export async function keepWorseVerdict(
 ): Promise<World> {
   const view = readOnlyView(cluster, world);
   const canary = runningCanary(view);
-  if (canary === null || withEarlierVerdict(view, canary).was_worse !== undefined) return world;
+  if (canary === null || withEarlierRating(view, canary).was_worse !== undefined) return world;
 
   const keepsRelease = [cluster.version, cluster.canary?.version].includes(canary.version);
   const worksOnCanary = waves

@@ -34,7 +34,7 @@ type CanaryMachines = Pick<ClusterMachines, 'connections' | 'liveCluster'>;
 
 /**
  * Compares a running canary with the other nodes, for the commands that watch the cluster, and before a promotion. No
- * other run depends on the verdict, so a canary that is worse blocks no repair.
+ * other run depends on the rating, so a canary that is worse blocks no repair.
  */
 export async function readCanaryComparison(
   { desired, mode, request }: Pick<RunOptions, 'desired' | 'mode' | 'request'>,

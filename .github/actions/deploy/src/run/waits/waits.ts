@@ -116,7 +116,10 @@ export class CrashLoopDetector {
  */
 export class RefusedMetadataDetector {
   /** Each FE's log is read once after each of its exits. */
-  readonly #verdicts = new Map<string, { readonly exit: string; readonly hasRefused: boolean }>();
+  readonly #logReadings = new Map<
+    string,
+    { readonly exit: string; readonly hasRefused: boolean }
+  >();
 
   /** Returns the first of these nodes that has refused its metadata; null if the wait can still end without them. */
   async findRefusingFrontend(
@@ -147,14 +150,14 @@ export class RefusedMetadataDetector {
     if (container === null || container.restarts === 0 || !isDown(node)) return false;
 
     const exit = `${container.digest} ${container.restarts} ${container.started_at}`;
-    const verdict = this.#verdicts.get(key);
-    if (verdict?.exit === exit) return verdict.hasRefused;
+    const lastReading = this.#logReadings.get(key);
+    if (lastReading?.exit === exit) return lastReading.hasRefused;
 
     const log = await fetchLog(fleet, node).catch(() => null);
     if (log === null) return false;
 
     const hasRefused = hasRefusedMetadata(log);
-    this.#verdicts.set(key, { exit, hasRefused });
+    this.#logReadings.set(key, { exit, hasRefused });
     return hasRefused;
   }
 }

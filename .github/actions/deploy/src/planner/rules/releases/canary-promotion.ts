@@ -13,7 +13,7 @@ import { hasReleaseChangeBegun } from '../../due/now/what-runs-now.ts';
 import type { ClusterView } from '../../world/cluster-view.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
 import { pendingCanaryChanges } from '../../world/releases/canary.ts';
-import { earlierVerdictText } from '../../world/releases/canary-comparison.ts';
+import { earlierRatingText } from '../../world/releases/canary-comparison.ts';
 
 /** A promotion that has begun must end, because a cluster must not stay between two releases. */
 export const isPromotionAhead = (view: ClusterView): boolean =>
@@ -26,7 +26,7 @@ export function promotionProblems(view: ClusterView): Refusal[] {
 
   const { verdict, version } = comparison;
   const isTrouble = verdict === 'worse' || verdict === 'unknown';
-  const earlier = earlierVerdictText(comparison);
+  const earlier = earlierRatingText(comparison);
   const troubles = [...(isTrouble ? [canaryTroubleText(comparison)] : []), ...earlier];
   if (troubles.length === 0) return [];
 

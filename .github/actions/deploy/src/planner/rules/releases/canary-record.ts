@@ -4,7 +4,7 @@ import { isSelectedAndReachable } from '../../world/cluster-view.ts';
 import {
   isAbsentCanaryGivenUp,
   runningCanary,
-  withEarlierVerdict,
+  withEarlierRating,
 } from '../../world/releases/canary.ts';
 import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { nodeStep } from '../step-builders.ts';
@@ -22,7 +22,7 @@ export const recordCanaryRule: Rule = view => {
   if (view.backends.some(node => isAbsentCanaryGivenUp(view, node))) return null;
 
   const reason = canary === null ? 'the canary has ended' : `the canary runs ${canary.version}`;
-  const record = canary && withEarlierVerdict(view, canary);
+  const record = canary && withEarlierRating(view, canary);
   const namesCanary = (saved: Canary | undefined): boolean =>
     isDeepStrictEqual([saved?.version, saved?.hosts], [canary?.version, canary?.hosts]);
 

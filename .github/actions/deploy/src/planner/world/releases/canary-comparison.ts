@@ -1,17 +1,17 @@
-/** Makes one verdict from the figures of all BEs and compute nodes. */
+/** Makes one rating from the figures of all BEs and compute nodes. */
 
 import { type KnownOrUnknown, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
 import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { canaryConsent } from '#compiler/health/canary-check.ts';
 import type { CanaryFacts } from '#compiler/health/health-check.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
-import { releaseOfContainer, withEarlierVerdict } from './canary.ts';
+import { releaseOfContainer, withEarlierRating } from './canary.ts';
 import { crashesSince, plannedStartMs } from './canary-figures.ts';
 import type { CanaryComparison, NodeFigures, ProcessFigures } from './canary-verdict.ts';
 import { type CanaryFinding, compareWithOthers } from './compare-canary.ts';
 
 /** One node that is worse decides, even if another cannot be read. */
-const VERDICTS_BY_WEIGHT = ['worse', 'unknown', 'too-little-work'] as const;
+const RATINGS_BY_WEIGHT = ['worse', 'unknown', 'too-little-work'] as const;
 
 const MOST_REASONS = 3;
 
@@ -56,7 +56,7 @@ export function compareCanary(
   const isAccepted = view.desired.accept_warnings?.includes(canaryConsent(canary.version)) === true;
 
   return {
-    ...withEarlierVerdict(view, canary),
+    ...withEarlierRating(view, canary),
     ...weigh(own.length === 0 ? [IN_MAINTENANCE] : findings),
     ...(isAccepted && { accepted: true }),
     nodes: own.map(figuresOf),
@@ -65,7 +65,7 @@ export function compareCanary(
 }
 
 /** Says why the canary was worse before a run restarted it; [] if it was not, or is worse again. */
-export const earlierVerdictText = ({ verdict, was_worse }: CanaryComparison): string[] =>
+export const earlierRatingText = ({ verdict, was_worse }: CanaryComparison): string[] =>
   was_worse === undefined || verdict === 'worse'
     ? []
     : [`The canary was worse before a planned restart: ${was_worse.join(' ')}`];
@@ -80,7 +80,7 @@ const IN_MAINTENANCE: FindingAboutNode = {
 
 function weigh(findings: readonly FindingAboutNode[]): Omit<CanaryFacts, 'version'> {
   const verdict =
-    VERDICTS_BY_WEIGHT.find(wanted => findings.some(finding => finding.verdict === wanted)) ??
+    RATINGS_BY_WEIGHT.find(wanted => findings.some(finding => finding.verdict === wanted)) ??
     'no-difference';
   const reasons = findings
     .filter(finding => finding.verdict === verdict)

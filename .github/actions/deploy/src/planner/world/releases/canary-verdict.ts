@@ -1,4 +1,4 @@
-/** The verdict on a canary and its figures, as `--json` shows them. */
+/** The rating of a canary and its figures, as `--json` shows them. */
 
 import type { KnownOrUnknown } from '#compiler/base/known-or-unknown.ts';
 import type { Canary } from '#compiler/contract/cluster-json.ts';
@@ -39,12 +39,12 @@ export interface NodeFigures {
 
 /** A canary, as the FEs' machines have recorded it. */
 export interface CanaryRecord extends Canary {
-  /** The reasons of the verdict "worse" that it had when a run restarted it, which resets its figures. */
+  /** The reasons of the rating "worse" that it had when a run restarted it, which resets its figures. */
   readonly was_worse?: readonly string[];
 }
 
 export interface CanaryComparison extends CanaryRecord, CanaryFacts {
-  /** Set if `accept_warnings` overrules the verdict. */
+  /** Set if `accept_warnings` overrules the rating. */
   readonly accepted?: true;
   readonly nodes: readonly NodeFigures[];
   readonly others: readonly NodeFigures[];

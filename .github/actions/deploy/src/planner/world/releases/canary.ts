@@ -91,8 +91,8 @@ export const runningCanary = memoize((view: ClusterView): Canary | null => {
   );
 });
 
-/** Adds the earlier verdict that any FE's machine has saved about this release. */
-export function withEarlierVerdict(view: ClusterView, { version, hosts }: Canary): CanaryRecord {
+/** Adds the earlier rating that any FE's machine has saved about this release. */
+export function withEarlierRating(view: ClusterView, { version, hosts }: Canary): CanaryRecord {
   const was_worse = view.frontends
     .map(node => node.machine?.fe.state.canary)
     .find(record => record?.version === version && record.was_worse !== undefined)?.was_worse;

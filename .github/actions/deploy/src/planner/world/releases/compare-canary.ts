@@ -3,11 +3,11 @@
  * neither chance, nor the age of the counters, nor one other node with the same trouble explains the difference.
  */
 import { plural } from '#compiler/base/message-text.ts';
-import { type CanaryVerdict, formatCount } from '#compiler/health/health-check.ts';
+import { type CanaryRating, formatCount } from '#compiler/health/health-check.ts';
 import type { FailureCount, NodeFigures, ProcessFigures } from './canary-verdict.ts';
 
 export interface CanaryFinding {
-  readonly verdict: Exclude<CanaryVerdict, 'no-difference'>;
+  readonly verdict: Exclude<CanaryRating, 'no-difference'>;
   /** Completes a sentence that begins with the node. */
   readonly predicate: string;
 }
