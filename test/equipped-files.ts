@@ -45,7 +45,7 @@ export const EQUIPPED_FILES: readonly string[] = [
   'features/backup/random-sequences',
   'planner/plan/rollout',
   'planner/review/changes-nothing',
-  'planner/rules/releases/{bad-release,canary}',
+  'planner/rules/{canary/canary,releases/bad-release}',
   'planner/rules/settings/skipped-entries',
   'planner/prove/refused-stops',
   'run/{clients/client-probes,converge}',

@@ -5,7 +5,7 @@ import { createConnection } from 'mysql2/promise';
 import { describe, expect, it } from 'vitest';
 import { $ } from 'zx';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
-import { runResultSentence } from '#deploy/report/verdict.ts';
+import { runResultSentence } from '#deploy/report/run-result.ts';
 import { codesOf, QUERY_PORT, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 import { epilogue } from './epilogue.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Connection, createConnection } from 'mysql2/promise';
 import { afterAll, expect, it } from 'vitest';
-import { runResultSentence } from '#deploy/report/verdict.ts';
+import { runResultSentence } from '#deploy/report/run-result.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
 import type { LabHost } from '../lab/lab.ts';
 import { problemsOf, QUERY_PORT, titlesOf } from './cluster.ts';

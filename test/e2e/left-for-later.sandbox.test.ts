@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
-import { hasChanges } from '#deploy/report/verdict.ts';
+import { hasChanges } from '#deploy/report/run-result.ts';
 import { codesOf, column, laterOf, problemsOf, titlesOf } from './cluster.ts';
 import { clusterInSandbox } from './cluster-in-sandbox.ts';
 

@@ -5,7 +5,7 @@ import {
 } from '#deploy/planner/world/settings/leader-settings.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { failsWorkflowJob } from '#deploy/report/verdict.ts';
+import { failsWorkflowJob } from '#deploy/report/run-result.ts';
 import { hasWorkToApprove } from '#deploy/report/window-waits.ts';
 import { encodeApproval } from '#deploy/run/inputs/approval.ts';
 import { query } from '../faults/ask.ts';

@@ -20,7 +20,7 @@ import {
   type ProgressView,
 } from '#deploy/report/progress.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { runResultSentence } from '#deploy/report/verdict.ts';
+import { runResultSentence } from '#deploy/report/run-result.ts';
 import { trackProgress } from '#deploy/run/waits/track-progress.ts';
 import { withoutFirewallLine, withStarrocks } from '../e2e/cluster-yaml.ts';
 import { Project } from '../e2e/project.ts';

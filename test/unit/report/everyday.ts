@@ -1,6 +1,6 @@
 import type { Verb } from '#deploy/base/verbs.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { isPlanRefused } from '#deploy/report/verdict.ts';
+import { isPlanRefused } from '#deploy/report/run-result.ts';
 import { Bucket } from '../../backup-model/bucket.ts';
 import { Clock } from '../../backup-model/clock.ts';
 import { Ledger } from '../../backup-model/ledger.ts';

@@ -7,7 +7,7 @@ import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { worsenedByAssessment } from '#deploy/report/outcome-by-assessment.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { commandResultSentence, failsWorkflowJob } from '#deploy/report/verdict.ts';
+import { commandResultSentence, failsWorkflowJob } from '#deploy/report/run-result.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState, type RunState } from '#deploy/run/run-state.ts';
 import { cluster, deployed, everything, stopped } from '../planner/plan/worlds.ts';

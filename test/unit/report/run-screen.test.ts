@@ -3,8 +3,8 @@ import { textWidth } from '#compiler/base/text-columns.ts';
 import type { Problem } from '#deploy/base/error.ts';
 import { mergeNotes, mergeSentencesAcrossHosts, problemNote } from '#deploy/report/note.ts';
 import { groupWavesIntoPhases } from '#deploy/report/phases.ts';
+import { runResultSentence } from '#deploy/report/run-result.ts';
 import { confirmationQuestion, renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
-import { runResultSentence } from '#deploy/report/verdict.ts';
 import { days } from './days.ts';
 import { hostile, report } from './sample.ts';
 

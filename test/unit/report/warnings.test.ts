@@ -3,8 +3,8 @@ import type { Deviation } from '#deploy/planner/verify/deviation.ts';
 import { mergedFindingNotes, messageWithHostPrefix } from '#deploy/report/note.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
+import { runResultSentence } from '#deploy/report/run-result.ts';
 import { renderRunSummaryScreen, withoutWarningsOfPlan } from '#deploy/report/run-screen.ts';
-import { runResultSentence } from '#deploy/report/verdict.ts';
 import {
   becomes,
   cluster,

@@ -8,7 +8,7 @@ import type { World } from '#deploy/planner/world/world.ts';
 import { MachineConnections } from '#deploy/remote/machine/session/connections.ts';
 import { ClusterAccess } from '#deploy/remote/starrocks/live/cluster-access.ts';
 import { LiveSettings } from '#deploy/remote/starrocks/live/settings.ts';
-import { runResultSentence } from '#deploy/report/verdict.ts';
+import { runResultSentence } from '#deploy/report/run-result.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { executeRun } from '#deploy/run/run.ts';
 import { cluster, deployed, rowsOf, withBlacklists } from '../planner/plan/worlds.ts';

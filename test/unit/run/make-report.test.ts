@@ -6,7 +6,7 @@ import { type Step, stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import type { RunReport } from '#deploy/report/run-report.ts';
-import { failsWorkflowJob, hasChanges, runResultSentence } from '#deploy/report/verdict.ts';
+import { failsWorkflowJob, hasChanges, runResultSentence } from '#deploy/report/run-result.ts';
 import type { StepRecord } from '#deploy/run/converge-types.ts';
 import { buildRunReport } from '#deploy/run/make-report.ts';
 import { newRunState, type RunState } from '#deploy/run/run-state.ts';

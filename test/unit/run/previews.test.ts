@@ -21,7 +21,7 @@ import {
   failsWorkflowJob,
   isPlanRefused,
   runResultSentence,
-} from '#deploy/report/verdict.ts';
+} from '#deploy/report/run-result.ts';
 import { hasWorkToApprove } from '#deploy/report/window-waits.ts';
 import { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { withOpenRuns } from '#deploy/run/records/open-run-recorder.ts';

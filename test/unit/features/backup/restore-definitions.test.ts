@@ -11,8 +11,8 @@ import {
   type SavedDefinitions,
 } from '#deploy/features/backup/definitions/restore-definitions.ts';
 import { namesakesOfBareNames } from '#deploy/features/backup/definitions/views.ts';
+import { parseSavedDefinitions } from '#deploy/features/backup/stored/saved-definitions.ts';
 import type { ItemResult } from '#deploy/report/item-result.ts';
-import { parseSavedDefinitions } from '#deploy/stored/backups/saved-definitions.ts';
 import { CatalogSession } from './catalog-session.ts';
 
 const TABLES = ['sales.orders', 'sales.items', 'hr.people'];

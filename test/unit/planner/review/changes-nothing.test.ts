@@ -10,7 +10,7 @@ import { memoize } from '#deploy/planner/world/memoize.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { editsOf, editsOfDefault, holdsOnly, pullRequestOf } from '../../compiler/front/edits.ts';
-import { withFilter, withNetwork } from '../rules/machines/filter-worlds.ts';
+import { withFilter, withNetwork } from '../rules/firewall/filter-worlds.ts';
 import { sides, three, yaml } from './sides.ts';
 
 const deploy = (desired: ClusterJson, world: World = worldOfEmptyMachines(desired)): World =>

@@ -1,6 +1,6 @@
-import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { describe, expect, it } from 'vitest';
 import { unknownWithReason } from '#compiler/base/known-or-unknown.ts';
+import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { makeProblem } from '#deploy/base/error.ts';
 import { makePlan } from '#deploy/planner/plan/plan.ts';
 import type { RunRequest } from '#deploy/planner/world/cluster-view.ts';

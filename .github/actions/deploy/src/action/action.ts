@@ -33,14 +33,14 @@ import { noteAsParagraphs, problemText } from '../report/note-renderers.ts';
 import { createLogProgressView } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { DRY_RUN_HEADING, NOTHING_CHANGED } from '../report/summary-opening.ts';
-import { issueWithToldIds, toldIdsInIssue } from '../report/told-findings.ts';
 import {
   failsWorkflowJob,
   hasChanges,
   isPlanRefused,
   runResultSentence,
-} from '../report/verdict.ts';
+} from '../report/run-result.ts';
+import { DRY_RUN_HEADING, NOTHING_CHANGED } from '../report/summary-opening.ts';
+import { issueWithToldIds, toldIdsInIssue } from '../report/told-findings.ts';
 import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
 import { escapeWorkflowCommands, runAnnotations } from '../report/workflow-log.ts';
 import { encodeApproval } from '../run/inputs/approval.ts';

@@ -8,7 +8,7 @@ import type { ProcessEnvironment } from '../remote/github/client.ts';
 import { repositoryClusters } from '../remote/repository/repository-clusters.ts';
 import { codeFence, escapeMarkdown } from '../report/markdown.ts';
 import type { RunReport } from '../report/run-report.ts';
-import { runResultSentence } from '../report/verdict.ts';
+import { runResultSentence } from '../report/run-result.ts';
 import { decodeApproval, outdatedApprovalProblem } from '../run/inputs/approval.ts';
 import { requireReasonIfManualRun, verbInputsOf } from '../run/prepare-run.ts';
 import { invalidInputError } from './job.ts';

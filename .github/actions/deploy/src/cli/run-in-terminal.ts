@@ -12,13 +12,13 @@ import {
 } from '../report/progress.ts';
 import { renderRunAsPlainText } from '../report/run-log.ts';
 import { type RunOutcome, type RunReport, reportJson } from '../report/run-report.ts';
+import { isFailedOutcome, isPlanRefused } from '../report/run-result.ts';
 import {
   confirmationQuestion,
   renderRunSummaryScreen,
   withoutWarningsOfPlan,
 } from '../report/run-screen.ts';
 import { wrapText } from '../report/terminal-text.ts';
-import { isFailedOutcome, isPlanRefused } from '../report/verdict.ts';
 import { hasWorkToApprove, withoutChangesOnTime } from '../report/window-waits.ts';
 import { encodeApproval } from '../run/inputs/approval.ts';
 import { requireReasonIfManualRun } from '../run/prepare-run.ts';

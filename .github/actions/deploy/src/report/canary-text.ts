@@ -1,8 +1,8 @@
 import type { CanaryRating } from '#compiler/health/health-check.ts';
 import { roughDuration } from '../planner/verify/time-span.ts';
-import { earlierRatingText } from '../planner/world/releases/canary-comparison.ts';
-import type { CanaryComparison, NodeFigures } from '../planner/world/releases/canary-verdict.ts';
-import { sumOfCounts } from '../planner/world/releases/compare-canary.ts';
+import { earlierRatingText } from '../planner/world/canary/canary-comparison.ts';
+import type { CanaryComparison, NodeFigures } from '../planner/world/canary/canary-types.ts';
+import { sumOfCounts } from '../planner/world/canary/compare-canary.ts';
 import { addressRangeText } from './addresses.ts';
 import {
   allOrNothingPageSection,
@@ -13,8 +13,8 @@ import {
 } from './markdown.ts';
 import { splitNodeKey } from './note.ts';
 import type { RunReport } from './run-report.ts';
+import { hasBegunSteps } from './run-result.ts';
 import { padToWidth, wrapText } from './terminal-text.ts';
-import { hasBegunSteps } from './verdict.ts';
 
 const RATING_TEXTS: Readonly<Record<CanaryRating, string>> = {
   'no-difference': 'no difference seen',

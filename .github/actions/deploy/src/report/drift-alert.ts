@@ -16,7 +16,7 @@ import {
 import { adviceAsMarkdown, sentenceAsMarkdown } from './github-advice.ts';
 import { escapeMarkdown, workflowRunLink } from './markdown.ts';
 import type { RunReport } from './run-report.ts';
-import { verdictText } from './verdict.ts';
+import { verdictText } from './run-result.ts';
 
 /**
  * Returns the rows of the drift issue that are failures. A warning is none, and neither is a change that awaits its

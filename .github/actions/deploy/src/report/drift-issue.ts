@@ -21,9 +21,9 @@ import {
 import { colonSeparatedPrefix, type Note, noteFromDeviation, problemNote } from './note.ts';
 import { withoutFailedChecks } from './repeated-causes.ts';
 import type { RunReport } from './run-report.ts';
+import { driftResultSentence, withCaveat } from './run-result.ts';
 import { repairStep } from './summary-opening.ts';
 import { ownFindings } from './unfinished-notes.ts';
-import { driftResultSentence, withCaveat } from './verdict.ts';
 import { hasUnscheduledSteps } from './window-waits.ts';
 
 export const driftIssueHtmlMarker = (cluster: string): string =>

@@ -28,14 +28,14 @@ import { noteAsListItem, noteAsParagraphs, postponedChangesBox } from './note-re
 import { phaseTable } from './phases.ts';
 import { withoutFailedChecks } from './repeated-causes.ts';
 import type { HostOutcome, RunReport, StepOutcome } from './run-report.ts';
-import { type JobPurpose, summaryOpening } from './summary-opening.ts';
-import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {
   hostOutcomeCountsText,
   hostOutcomeText,
   isFailedOutcome,
   stepDurationText,
-} from './verdict.ts';
+} from './run-result.ts';
+import { type JobPurpose, summaryOpening } from './summary-opening.ts';
+import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 
 /**
  * Renders a run's report as a GitHub job summary: its result, problems, steps, hosts, and the FE and BE tables.

@@ -1,7 +1,7 @@
 /** The one place in which the state of the cluster decides a command's outcome, and so its exit code and its job's colour. */
 import { VERB_DESCRIPTIONS } from '../base/verbs.ts';
 import type { RunOutcome, RunReport } from './run-report.ts';
-import { reportsOnCluster } from './verdict.ts';
+import { reportsOnCluster } from './run-result.ts';
 
 interface AssessedRun extends Pick<RunReport, 'mode' | 'outcome'> {
   readonly assessment: RunReport['assessment'] | null;

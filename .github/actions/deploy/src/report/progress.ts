@@ -3,8 +3,8 @@ import { textWidth } from '#compiler/base/text-columns.ts';
 import { escapeControlCharacters } from '../base/safe-text/visible.ts';
 import { indexOfAddress } from './addresses.ts';
 import { colonSeparatedPrefix } from './note.ts';
+import { durationText } from './run-result.ts';
 import { truncateToWidth } from './terminal-text.ts';
-import { durationText } from './verdict.ts';
 
 /** A host starts a task. `activity` is '' when the host has finished. */
 export interface ProgressEvent {

@@ -24,10 +24,6 @@ import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
 import { isRepeatedByProblem, withoutFailedChecks } from './repeated-causes.ts';
 import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
-import { windowLines } from './run-screen.ts';
-import { mysqlTable, padToWidth } from './terminal-text.ts';
-import { uncommittedNotes } from './uncommitted.ts';
-import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {
   hostOutcomeText,
   hostRemark,
@@ -37,7 +33,11 @@ import {
   stepDurationText,
   verdictText,
   warningsBesideHeadline,
-} from './verdict.ts';
+} from './run-result.ts';
+import { windowLines } from './run-screen.ts';
+import { mysqlTable, padToWidth } from './terminal-text.ts';
+import { uncommittedNotes } from './uncommitted.ts';
+import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 
 const HOST_STYLES: Record<HostOutcome, TextStyle> = {
   applied: 'green',

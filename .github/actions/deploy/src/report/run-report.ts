@@ -10,9 +10,9 @@ import type { TimelineBar } from '../planner/plan/timeline.ts';
 import type { NewestBackups } from '../planner/verify/backups.ts';
 import type { Deviation } from '../planner/verify/deviation.ts';
 import type { ClientInterruption } from '../planner/verify/interruption.ts';
+import type { CanaryComparison } from '../planner/world/canary/canary-types.ts';
 import type { Capacity } from '../planner/world/disks/capacity.ts';
 import type { ExpectedMemberChanges } from '../planner/world/nodes/member-rows.ts';
-import type { CanaryComparison } from '../planner/world/releases/canary-verdict.ts';
 import type { Step } from '../planner/world/step.ts';
 import type { ItemResult } from './item-result.ts';
 

@@ -38,10 +38,6 @@ import {
 } from './phases.ts';
 import { isRepeatedByProblem, withoutFailedChecks } from './repeated-causes.ts';
 import type { RunReport, WaveReport } from './run-report.ts';
-import { renderScreen, type ScreenContent, type TerminalSize } from './screen-layout.ts';
-import { firstLines, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
-import { uncommittedNotes } from './uncommitted.ts';
-import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 import {
   hasBegunSteps,
   isFailedOutcome,
@@ -49,7 +45,11 @@ import {
   isVerdictTheResult,
   runHeadlines,
   warningsBesideHeadline,
-} from './verdict.ts';
+} from './run-result.ts';
+import { renderScreen, type ScreenContent, type TerminalSize } from './screen-layout.ts';
+import { firstLines, wrapText, wrapWithHangingIndent } from './terminal-text.ts';
+import { uncommittedNotes } from './uncommitted.ts';
+import { ownFindings, unfinishedRunNotes } from './unfinished-notes.ts';
 
 const MAX_PHASES = 6;
 

@@ -15,7 +15,7 @@ import {
   reportsOnCluster,
   verdictText,
   withCaveat,
-} from './verdict.ts';
+} from './run-result.ts';
 
 /** The task that a job was given for its verb. */
 export type JobPurpose =

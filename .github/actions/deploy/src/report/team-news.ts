@@ -8,7 +8,7 @@ import {
   failsWorkflowJob,
   hasBegunSteps,
   runResultSentence,
-} from './verdict.ts';
+} from './run-result.ts';
 
 /** The part of a message that only the run knows. Its texts must be masked already. */
 export type TeamNews = Pick<TeamMessage, 'command' | 'outcome' | 'details' | 'verdict'> &

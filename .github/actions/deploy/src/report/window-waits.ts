@@ -7,7 +7,7 @@ import { isBackupDeviation } from '../planner/verify/backups.ts';
 import { needsDecision } from '../planner/verify/deviation.ts';
 import { worsenedByAssessment } from './outcome-by-assessment.ts';
 import type { RunReport } from './run-report.ts';
-import { hasChanges } from './verdict.ts';
+import { hasChanges } from './run-result.ts';
 
 /** Whether a deploy of this plan needs a person's consent: it changes something, or leaves steps to a scheduled run. */
 export const hasWorkToApprove = (plan: RunReport): boolean =>

@@ -56,7 +56,7 @@ import type {
   WaveReport,
   WindowReport,
 } from '../report/run-report.ts';
-import { isUnreachedHostProblem } from '../report/verdict.ts';
+import { isUnreachedHostProblem } from '../report/run-result.ts';
 import { hungNodeWarnings } from './health/hung-nodes.ts';
 import {
   assessRun,

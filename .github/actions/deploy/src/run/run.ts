@@ -35,6 +35,8 @@ import { isClusterLocked, nodeKey, type World } from '../planner/world/world.ts'
 import { findRemovedGlobalVariables } from '../remote/repository/earlier-settings.ts';
 import type { RunReport } from '../report/run-report.ts';
 import { applyPlan, cleanUpAfterEarlyEnd } from './apply.ts';
+import { keepWorseVerdict } from './canary/keep-worse-rating.ts';
+import { readCanaryComparison } from './canary/read-canary.ts';
 import {
   awaitWithCancellationDeadline,
   CANCELLED_DURING_WAIT_PROBLEM,
@@ -42,7 +44,6 @@ import {
   releaseLocksAndDisconnect,
 } from './cancellation.ts';
 import { type SimulatedClients, stopSimulatedClients } from './clients/simulate-clients.ts';
-import { keepWorseVerdict } from './health/keep-canary-verdict.ts';
 import { missingBackupWarnings } from './health/missing-backup.ts';
 import {
   collectLogs,
@@ -51,7 +52,6 @@ import {
   preflightWarnings,
   probeForDiagnosisEarly,
 } from './health/probe-machines.ts';
-import { readCanaryComparison } from './health/read-canary.ts';
 import { stoppedNodeWarnings } from './health/stopped-nodes.ts';
 import { withUnfinishedWork } from './health/unfinished-work.ts';
 import { requestedHosts } from './inputs/chosen-hosts.ts';

@@ -24,7 +24,7 @@ import {
   unreached,
   withFilter,
   withNetwork,
-} from './filter-worlds.ts';
+} from '../firewall/filter-worlds.ts';
 
 const admitting = (firewall: Partial<FirewallSettings>) =>
   cluster(THREE, { firewall: { allow: [], ...firewall } });

@@ -1,4 +1,3 @@
-import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import { describe, expect, it } from 'vitest';
 import { approvalForPlan, unapprovedSteps } from '#deploy/planner/plan/approval.ts';
 import { makePlan, type Plan } from '#deploy/planner/plan/plan.ts';
@@ -6,6 +5,7 @@ import { invariantViolations } from '#deploy/planner/prove/invariants.ts';
 import { exploreStates } from '#deploy/planner/prove/prove.ts';
 import { withNewLeader } from '#deploy/planner/world/build-world.ts';
 import { FULL_DEPLOY } from '#deploy/planner/world/cluster-view.ts';
+import type { SqlStatement } from '#deploy/planner/world/sql-operations.ts';
 import type { Step } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import { diffSettingsAgainstMachines } from '#deploy/remote/repository/settings-diff.ts';

@@ -18,7 +18,7 @@ import { readKnownHosts } from '../../remote/repository/known-hosts-file.ts';
 import { countUncommittedFiles } from '../../remote/repository/working-tree.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import { isPlanRefused } from '../../report/verdict.ts';
+import { isPlanRefused } from '../../report/run-result.ts';
 import { encodeApproval } from '../../run/inputs/approval.ts';
 import { MachineExaminer } from '../../run/machines/machine-examiner.ts';
 import { prepareRunWithoutSql } from '../../run/prepare-run.ts';

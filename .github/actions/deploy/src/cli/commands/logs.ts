@@ -19,7 +19,7 @@ import {
 import type { ConnectionPool } from '../../remote/ssh/connection-pool.ts';
 import { problemText } from '../../report/note-renderers.ts';
 import { reportJson } from '../../report/run-report.ts';
-import { runResultSentence } from '../../report/verdict.ts';
+import { runResultSentence } from '../../report/run-result.ts';
 import {
   type ClusterAccessOptions,
   findTargetMachines,

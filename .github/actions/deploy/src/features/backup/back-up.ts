@@ -23,6 +23,7 @@ import {
   decideBackup,
   type UnfinishedBackup,
 } from './decide/decide-backup.ts';
+import { openResult } from './decide/item-results.ts';
 import {
   BACKUP_FILE_NAMES,
   type Backup,
@@ -34,7 +35,6 @@ import {
   tableNamesOf,
   utcMinuteText,
 } from './decide/manifest.ts';
-import { openResult } from './decide/verdict.ts';
 import { readDefinitions, unreadableDefinitionText } from './definitions/definitions.ts';
 import { readEarlierCounts } from './earlier-counts.ts';
 import { reportMissingTables, tablesOwedBy } from './missing-tables.ts';

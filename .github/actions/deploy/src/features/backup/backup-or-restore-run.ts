@@ -9,8 +9,8 @@ import { awaitRecord } from '../../run/records/audit-records.ts';
 import { newRunState, type RunOptions } from '../../run/run-state.ts';
 import { TaskStepTracker } from '../../run/task-steps.ts';
 import { type BackupAccess, BackupConnections } from './backup-connections.ts';
+import { isOpenResult, messagesOfResults, problemsOfResults } from './decide/item-results.ts';
 import { type Backup, markBackupsOfOtherClusters, repositoryName } from './decide/manifest.ts';
-import { isOpenResult, messagesOfResults, problemsOfResults } from './decide/verdict.ts';
 import { recreateRepository } from './starrocks/backup-repository.ts';
 import type { BackupOrRestoreJobContext, JobPollingSettings } from './starrocks/copy-database.ts';
 

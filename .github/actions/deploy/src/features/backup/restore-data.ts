@@ -7,6 +7,12 @@ import { type BackupCatalog, lostDataHint } from './decide/choose-backup.ts';
 import type { RestoreEvidence } from './decide/compare-table.ts';
 import type { RestoreStep } from './decide/decide-restore.ts';
 import {
+  comparisonSummary,
+  isGoodResult,
+  openResult,
+  resultsOfTables,
+} from './decide/item-results.ts';
+import {
   type RestorePlan,
   restoredPartName,
   restoresUnderDifferentName,
@@ -19,7 +25,6 @@ import {
   recordWithRestores,
 } from './decide/restore-record.ts';
 import type { RoutineLoad } from './decide/routine-load.ts';
-import { comparisonSummary, isGoodResult, openResult, resultsOfTables } from './decide/verdict.ts';
 import { describeOffsets } from './definitions/recreate-load.ts';
 import { restoredTableSettings, type SavedDefinitions } from './definitions/restore-definitions.ts';
 import { kafkaWithoutSecrets } from './definitions/routine-loads.ts';

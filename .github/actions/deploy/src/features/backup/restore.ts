@@ -12,6 +12,7 @@ import {
 import { checkBackupFilesBeforeRestore, markBackupProven } from './check-backups.ts';
 import { backupHolds, chooseBackup, restoreCommand } from './decide/choose-backup.ts';
 import { decideRestore, type RestoreDecision, type RestoreWorld } from './decide/decide-restore.ts';
+import { isGoodResult, openResult, provesBackup, restoreHeadline } from './decide/item-results.ts';
 import { backupStartTime, utcMinuteText } from './decide/manifest.ts';
 import {
   namesAllDatabases,
@@ -24,7 +25,6 @@ import {
   restoresUnderDifferentName,
 } from './decide/restore-plan.ts';
 import type { RestoreJob } from './decide/restore-record.ts';
-import { isGoodResult, openResult, provesBackup, restoreHeadline } from './decide/verdict.ts';
 import {
   type DefinitionsTarget,
   databasesWithoutSnapshot,

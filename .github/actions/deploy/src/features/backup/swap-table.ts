@@ -12,8 +12,8 @@ import {
   type SwapDecision,
   swapTableNames,
 } from './decide/decide-swap.ts';
+import { openResult } from './decide/item-results.ts';
 import type { RoutineLoad } from './decide/routine-load.ts';
-import { openResult } from './decide/verdict.ts';
 import { routineLoadResult } from './definitions/recreate-load.ts';
 import { readRoutineLoads } from './definitions/routine-loads.ts';
 import { executeSqlChanges, rejectedSqlChangeMessage } from './definitions/sql-changes.ts';

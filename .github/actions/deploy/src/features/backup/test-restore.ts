@@ -23,14 +23,14 @@ import {
   type RowCounts,
   type TableComparison,
 } from './decide/compare-table.ts';
-import { type Backup, damagedBackupText } from './decide/manifest.ts';
 import {
   isGoodResult,
   messagesOfResults,
   problemsOfResults,
   provesBackup,
   resultsOfTables,
-} from './decide/verdict.ts';
+} from './decide/item-results.ts';
+import { type Backup, damagedBackupText } from './decide/manifest.ts';
 import { examineRestoredTables } from './examine-tables.ts';
 import type { BackupOrRestoreJobContext } from './starrocks/copy-database.ts';
 import { readFreeBytes } from './starrocks/free-space.ts';

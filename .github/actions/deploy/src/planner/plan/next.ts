@@ -1,6 +1,7 @@
 import type { PlannerIntent } from '../../base/verbs.ts';
 import { postponeAccountChangesRule } from '../rules/accounts.ts';
 import { asSkipped, mayChangeTheRest, withoutBlockedParts } from '../rules/blocked-parts.ts';
+import { recordCanaryRule } from '../rules/canary/canary-record.ts';
 import { closeFoldersRule } from '../rules/disks/close-folders.ts';
 import {
   acceptLossOfBackendDisksRule,
@@ -10,16 +11,16 @@ import {
 import { copyBackendDataRule, renameOldDataFoldersRule } from '../rules/disks/move-data.ts';
 import { keepRoomForMetadataRule } from '../rules/disks/room-for-metadata.ts';
 import { claimFoldersRule } from '../rules/disks/wrong-data.ts';
-import { loadsRule } from '../rules/loads/loads.ts';
 import {
   closePortsRule,
   narrowFiltersRule,
   postponeOpenPortsRule,
-} from '../rules/machines/firewall.ts';
+} from '../rules/firewall/firewall.ts';
 import {
   createMetricsLoginRule,
   noteReadersWithoutLoginRule,
-} from '../rules/machines/http-login.ts';
+} from '../rules/firewall/http-login.ts';
+import { loadsRule } from '../rules/loads/loads.ts';
 import { updateBackendAddressesRule } from '../rules/machines/new-address.ts';
 import { uploadFilesAndPullImagesRule } from '../rules/machines/prepare.ts';
 import {
@@ -106,7 +107,6 @@ import {
   updateRecordOfUncomparedBackendsRule,
 } from '../rules/recovery/uncompared-backends.ts';
 import { refusalsOfRun } from '../rules/refusals.ts';
-import { recordCanaryRule } from '../rules/releases/canary-record.ts';
 import { endImageGuardRule, guardImagesRule } from '../rules/releases/image-guard.ts';
 import { withCheckedImages } from '../rules/releases/image-refusals.ts';
 import {

@@ -10,12 +10,12 @@ import { pendingVersionChange, versionBeingReplaced } from '../rules/releases/re
 import { upgradeWarnings } from '../rules/releases/upgrade.ts';
 import { roughDuration } from '../verify/time-span.ts';
 import { endpointChangeOf, sqlReconcilers } from '../world/by-sql/reconcilers.ts';
+import { runningCanary } from '../world/canary/canary.ts';
 import { type ClusterView, readOnlyView, wasNodeNeverDeployed } from '../world/cluster-view.ts';
 import { hasNewAddress } from '../world/machines/moved-machines.ts';
 import type { ObservedMachine } from '../world/machines/observed-machine.ts';
 import { secondClusterDangers } from '../world/nodes/former-frontends.ts';
 import { countNodesByNoun, isProxy, isProxyOrMonitoringService } from '../world/nodes/placement.ts';
-import { runningCanary } from '../world/releases/canary.ts';
 import { groupDrift } from '../world/settings/setting-drift.ts';
 import {
   describeOutages,

@@ -1,8 +1,8 @@
 import { NOT_READ } from '#compiler/base/known-or-unknown.ts';
 import { abbreviateList } from '#compiler/base/message-text.ts';
 import { isBlacklistUseless } from '../rules/restarts/blacklist.ts';
+import { pendingCanaryChanges } from '../world/canary/canary.ts';
 import { type ClusterView, isComputeNode } from '../world/cluster-view.ts';
-import { pendingCanaryChanges } from '../world/releases/canary.ts';
 import { type TableReplication, tablesWithAtMostReplicas } from '../world/replicas/replica-map.ts';
 import { spreadingProperty, unspreadTableAdvice } from '../world/replicas/unspread-tables.ts';
 import {

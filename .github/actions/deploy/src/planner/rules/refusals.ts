@@ -68,8 +68,8 @@ import {
 } from './disks/lost-disks.ts';
 import { unmovableDataProblems } from './disks/move-data.ts';
 import { foreignDataProblems, misplacedDataProblems } from './disks/wrong-data.ts';
+import { unadmittedMachineProblems } from './firewall/firewall.ts';
 import { clonedMachineProblems } from './machines/clones.ts';
-import { unadmittedMachineProblems } from './machines/firewall.ts';
 import { addressChangeProblems } from './machines/new-address.ts';
 import { unfinishedRecoveryProblems } from './recovery/recover-refusals.ts';
 import { imageProblems } from './releases/image-refusals.ts';

@@ -6,6 +6,7 @@ import type {
   CompiledHost,
   FeService,
 } from '#compiler/contract/cluster-json.ts';
+import { declaredReleaseOf } from '../world/canary/canary.ts';
 import {
   type ClusterView,
   frontendRoleDiffers,
@@ -38,7 +39,6 @@ import {
   undeclaredMembers,
 } from '../world/nodes/unmatched-members.ts';
 import { isMajorityLost, lostMajorityProblem } from '../world/recovery/lost-majority.ts';
-import { declaredReleaseOf } from '../world/releases/canary.ts';
 import { releaseInVersion } from '../world/releases/image-releases.ts';
 import {
   errorAnswerOf,

@@ -8,11 +8,11 @@ import type {
   StoppedView,
   TabletTroubles,
 } from '#compiler/health/health-check.ts';
+import type { CanaryComparison } from './canary/canary-types.ts';
 import type { LoadFacts } from './loads/load-jobs.ts';
 import type { Container, ObservedMachine } from './machines/observed-machine.ts';
 import type { ClusterStatusRows, FrontendRow } from './nodes/status-rows.ts';
 import type { RecoveryFacts } from './recovery/recovery-types.ts';
-import type { CanaryComparison } from './releases/canary-verdict.ts';
 import type { SettingsOverriddenForUpgrade } from './releases/upgrade-overrides.ts';
 import type { ReplicaMap, TableReplication, TabletTotals } from './replicas/replica-map.ts';
 import type { WriteRules } from './replicas/write-rules.ts';

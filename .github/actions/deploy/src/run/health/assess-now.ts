@@ -4,7 +4,7 @@ import type { Assessment } from '../../diagnose/assessment/assessment.ts';
 import { FULL_DEPLOY } from '../../planner/world/cluster-view.ts';
 import { worsenedByAssessment } from '../../report/outcome-by-assessment.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import { isFailedOutcome } from '../../report/verdict.ts';
+import { isFailedOutcome } from '../../report/run-result.ts';
 import { releaseLocksAndDisconnect } from '../cancellation.ts';
 import { ClusterMachines } from '../machines/cluster-machines.ts';
 import { newRunState, type RunOptions } from '../run-state.ts';

@@ -27,7 +27,7 @@ import {
 } from '../../planner/world/step.ts';
 import { isClusterLocked, type World } from '../../planner/world/world.ts';
 import type { RunReport } from '../../report/run-report.ts';
-import { isUnreachedHostProblem } from '../../report/verdict.ts';
+import { isUnreachedHostProblem } from '../../report/run-result.ts';
 import { CANCELLATION_DEADLINES_MS, GracePeriod } from '../cancellation.ts';
 import { unapprovedStepsProblem } from '../inputs/approval.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';

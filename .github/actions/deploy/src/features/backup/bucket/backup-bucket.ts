@@ -2,10 +2,6 @@ import { createHash } from 'node:crypto';
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
 import { Semaphore } from '../../../base/async-limits.ts';
 import { lacksSummary } from '../../../stored/backup-manifests.ts';
-import {
-  definitionsFileOf,
-  parseSavedDefinitions,
-} from '../../../stored/backups/saved-definitions.ts';
 import type { RowCounts } from '../decide/compare-table.ts';
 import {
   BACKUP_FILE_NAMES,
@@ -25,6 +21,7 @@ import {
   databasesWithoutSnapshot,
   type SavedDefinitions,
 } from '../definitions/restore-definitions.ts';
+import { definitionsFileOf, parseSavedDefinitions } from '../stored/saved-definitions.ts';
 import type { BucketClient } from './bucket-client.ts';
 
 export type ObjectStore = Pick<BucketClient, keyof BucketClient>;

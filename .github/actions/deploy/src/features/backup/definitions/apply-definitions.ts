@@ -16,7 +16,7 @@ import {
   setGlobalStatement,
 } from '../../../remote/starrocks/settings/global-variables.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
-import { openResult } from '../decide/verdict.ts';
+import { openResult } from '../decide/item-results.ts';
 import {
   grantChanges,
   LOCKED,

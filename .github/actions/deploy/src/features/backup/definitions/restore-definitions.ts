@@ -2,6 +2,7 @@ import { abbreviateList } from '#compiler/base/message-text.ts';
 import { grantStatement } from '../../../remote/starrocks/accounts/grants.ts';
 import { readExistingTables } from '../../../remote/starrocks/databases.ts';
 import type { ItemResult } from '../../../report/item-result.ts';
+import { openResult } from '../decide/item-results.ts';
 import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';
 import {
   type RestorePlan,
@@ -10,7 +11,6 @@ import {
   restoresUnderDifferentName,
   scopeHasDatabase,
 } from '../decide/restore-plan.ts';
-import { openResult } from '../decide/verdict.ts';
 import { applyDefinitions, describeGains } from './apply-definitions.ts';
 import {
   type ClusterDefinitions,

@@ -7,6 +7,14 @@ import type { CompiledHost } from '#compiler/contract/cluster-json.ts';
 import { FREEZE } from '#compiler/contract/restart-window.ts';
 import { type Deviation, type DeviationKind, isAboutHostOf } from '../../verify/deviation.ts';
 import {
+  declaredReleaseOf,
+  isCanaryRelease,
+  isNeededForReleaseChange,
+  nodesOfCanaryOnlyChange,
+  releaseOfContainer,
+  runsAsCanary,
+} from '../../world/canary/canary.ts';
+import {
   allBackends,
   allFrontends,
   type BeNode,
@@ -24,14 +32,6 @@ import { memoize } from '../../world/memoize.ts';
 import { isAnswering, isCrashLooping, isDown, isDownOrDead } from '../../world/nodes/node-state.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
-import {
-  declaredReleaseOf,
-  isCanaryRelease,
-  isNeededForReleaseChange,
-  nodesOfCanaryOnlyChange,
-  releaseOfContainer,
-  runsAsCanary,
-} from '../../world/releases/canary.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { confPath } from '../../world/settings/live-changes.ts';
 

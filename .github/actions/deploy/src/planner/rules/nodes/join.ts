@@ -1,3 +1,4 @@
+import { nodeNeedsVersionChange } from '../../world/canary/canary.ts';
 import {
   allFrontends,
   type BeNode,
@@ -23,7 +24,6 @@ import {
 } from '../../world/nodes/node-state.ts';
 import { backendsNounOf } from '../../world/nodes/placement.ts';
 import { type Operation, sqlOperationForNode } from '../../world/operation.ts';
-import { nodeNeedsVersionChange } from '../../world/releases/canary.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { whyMoveKeepsFromRejoining } from '../disks/move-data.ts';
 import { turnOf } from '../releases/release-turns.ts';

@@ -12,6 +12,7 @@ import {
 } from '#compiler/base/way-out.ts';
 import { compareAddresses } from '#compiler/contract/address.ts';
 import { objectStorageWriteTestOperations } from '../../world/by-sql/reconcilers.ts';
+import { nodeNeedsVersionChange } from '../../world/canary/canary.ts';
 import {
   allFrontends,
   type ClusterView,
@@ -39,14 +40,13 @@ import type { Operation } from '../../world/operation.ts';
 import { isMajorityLost, lostMajorityProblem } from '../../world/recovery/lost-majority.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { planProblem } from '../../world/refusal.ts';
-import { nodeNeedsVersionChange } from '../../world/releases/canary.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {
   beginsToSkipEntries,
   stopsSkippingEntries,
 } from '../../world/settings/journal-skipping.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
-import { forgetMetricsLogin } from '../machines/http-login.ts';
+import { forgetMetricsLogin } from '../firewall/http-login.ts';
 import {
   pendingVersionChange,
   turnOf,

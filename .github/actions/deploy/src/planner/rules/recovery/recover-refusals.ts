@@ -12,6 +12,7 @@ import {
 } from '#compiler/base/way-out.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
+import { declaredReleaseOf, runsAsCanary } from '../../world/canary/canary.ts';
 import {
   allBackends,
   allFrontends,
@@ -46,7 +47,6 @@ import {
 import type { Outsider } from '../../world/recovery/recovery-types.ts';
 import { survivorsOf, votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { placeOfNode, planProblem, type Refusal, rejoinCommand } from '../../world/refusal.ts';
-import { declaredReleaseOf, runsAsCanary } from '../../world/releases/canary.ts';
 import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { isNewerThanDeclared } from '../releases/release-turns.ts';
 

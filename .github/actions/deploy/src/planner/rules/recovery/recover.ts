@@ -31,7 +31,7 @@ import type { Refusal } from '../../world/refusal.ts';
 import { qualifiedTableName } from '../../world/replicas/replica-map.ts';
 import type { PlannerDecision, Step } from '../../world/step.ts';
 import { giveUpLostDisksStep } from '../disks/lost-disks.ts';
-import { closePortsRule } from '../machines/firewall.ts';
+import { closePortsRule } from '../firewall/firewall.ts';
 import { updateBackendAddressesRule } from '../machines/new-address.ts';
 import { awaitNodes } from '../nodes/start-nodes.ts';
 import { refusalsOfRun } from '../refusals.ts';

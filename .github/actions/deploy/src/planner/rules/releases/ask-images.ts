@@ -1,8 +1,8 @@
 import { isTaggedByStarRocks } from '#compiler/releases/image-names.ts';
+import { declaredReleaseOf } from '../../world/canary/canary.ts';
 import type { ClusterNode, ClusterView } from '../../world/cluster-view.ts';
 import { isAnswering } from '../../world/nodes/node-state.ts';
 import type { Operation } from '../../world/operation.ts';
-import { declaredReleaseOf } from '../../world/releases/canary.ts';
 import { type ImageOnMachine, versionAnsweredBy } from '../../world/releases/image-releases.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 

@@ -12,6 +12,7 @@ import {
 import { isTaggedByStarRocks, releaseClaimedByTag } from '#compiler/releases/image-names.ts';
 import { compareReleases, RELEASE_SERIES } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
+import { declaredReleaseOf } from '../../world/canary/canary.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -21,7 +22,6 @@ import {
 import { isServing } from '../../world/nodes/node-state.ts';
 import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
-import { declaredReleaseOf } from '../../world/releases/canary.ts';
 import { releaseAnsweredBy, releaseInImage } from '../../world/releases/image-releases.ts';
 import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';

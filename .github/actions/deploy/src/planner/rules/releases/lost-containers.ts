@@ -1,5 +1,6 @@
 import { anyOf, DEPLOY, way } from '#compiler/base/way-out.ts';
 import { releaseClaimedByTag } from '#compiler/releases/image-names.ts';
+import { declaredReleaseOf, runsAsCanary } from '../../world/canary/canary.ts';
 import {
   type BeNode,
   type ClusterView,
@@ -20,7 +21,6 @@ import { dataFoldersOf } from '../../world/nodes/placement.ts';
 import { canElectLeaderWithout } from '../../world/nodes/quorum.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem } from '../../world/refusal.ts';
-import { declaredReleaseOf, runsAsCanary } from '../../world/releases/canary.ts';
 import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {

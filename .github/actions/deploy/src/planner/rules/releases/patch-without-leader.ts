@@ -1,3 +1,4 @@
+import { nodeNeedsVersionChange } from '../../world/canary/canary.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -5,7 +6,6 @@ import {
   isSelectedAndReachable,
 } from '../../world/cluster-view.ts';
 import type { Operation } from '../../world/operation.ts';
-import { nodeNeedsVersionChange } from '../../world/releases/canary.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {
   followersStuckWithOtherPatch,

@@ -16,6 +16,13 @@ import {
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle, isOverruled } from '#compiler/releases/upgrade-path.ts';
 import {
+  concernsCanary,
+  declaredReleaseOf,
+  isNeededForReleaseChange,
+  nodeNeedsDowngrade,
+  runningCanary,
+} from '../../world/canary/canary.ts';
+import {
   type ClusterNode,
   type ClusterView,
   type FeNode,
@@ -35,13 +42,6 @@ import { isMajorityLost } from '../../world/recovery/lost-majority.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { placeOfNode, planProblem, type Refusal } from '../../world/refusal.ts';
 import {
-  concernsCanary,
-  declaredReleaseOf,
-  isNeededForReleaseChange,
-  nodeNeedsDowngrade,
-  runningCanary,
-} from '../../world/releases/canary.ts';
-import {
   adviceToFinishUpgrade,
   newestReleaseEverRun,
   obstacleToLoading,
@@ -49,8 +49,8 @@ import {
   whyReleaseCannotLoadMetadata,
 } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
+import { promotionProblems } from '../canary/canary-promotion.ts';
 import { postponeChanges, type Rule } from '../rule.ts';
-import { promotionProblems } from './canary-promotion.ts';
 import { lakeFormatObstacle } from './lake-formats.ts';
 import type { VersionChange } from './release-turns.ts';
 import {

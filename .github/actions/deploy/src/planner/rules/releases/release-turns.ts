@@ -1,11 +1,6 @@
 import { compareReleases, seriesOf } from '#compiler/releases/release-table.ts';
 import { directVersionChangeObstacle } from '#compiler/releases/upgrade-path.ts';
 import { releaseChangeWaits } from '../../due/now/what-runs-now.ts';
-import type { BeNode, ClusterNode, ClusterView, FeNode } from '../../world/cluster-view.ts';
-import { isFrontend } from '../../world/cluster-view.ts';
-import { memoize } from '../../world/memoize.ts';
-import { isDown } from '../../world/nodes/node-state.ts';
-import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import {
   concernsCanary,
   declaredReleaseOf,
@@ -13,7 +8,12 @@ import {
   nodeNeedsVersionChange,
   nodesOfCanaryOnlyChange,
   runsAsCanary,
-} from '../../world/releases/canary.ts';
+} from '../../world/canary/canary.ts';
+import type { BeNode, ClusterNode, ClusterView, FeNode } from '../../world/cluster-view.ts';
+import { isFrontend } from '../../world/cluster-view.ts';
+import { memoize } from '../../world/memoize.ts';
+import { isDown } from '../../world/nodes/node-state.ts';
+import { canSpareOneOf, quorumOf } from '../../world/nodes/quorum.ts';
 import { findStrandedFrontend } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import { type ForbiddenOutage, nodesWhoseRestartCausesOutage } from '../restarts/outage.ts';

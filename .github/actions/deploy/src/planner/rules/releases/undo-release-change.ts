@@ -2,8 +2,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { phrase, type RemedyPhrase, revertKey, worded } from '#compiler/base/way-out.ts';
 import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { compareReleases } from '#compiler/releases/release-table.ts';
+import { runningCanary } from '../../world/canary/canary.ts';
 import type { ClusterView } from '../../world/cluster-view.ts';
-import { runningCanary } from '../../world/releases/canary.ts';
 import { setRelease } from '../../world/releases/metadata-writer.ts';
 import { versionBeingReplaced } from './release-turns.ts';
 

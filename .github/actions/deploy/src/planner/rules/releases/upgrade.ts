@@ -3,6 +3,11 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { seriesOf } from '#compiler/releases/release-table.ts';
 import { downgradeWarning } from '#compiler/releases/upgrade-path.ts';
 import {
+  declaredReleaseOf,
+  nodeNeedsDowngrade,
+  nodeNeedsVersionChange,
+} from '../../world/canary/canary.ts';
+import {
   type BeNode,
   type ClusterNode,
   type ClusterView,
@@ -31,11 +36,6 @@ import { quorumOf } from '../../world/nodes/quorum.ts';
 import type { Operation } from '../../world/operation.ts';
 import { votesByMetadata } from '../../world/recovery/surviving-metadata.ts';
 import { startProblem, stopProblem } from '../../world/refusal.ts';
-import {
-  declaredReleaseOf,
-  nodeNeedsDowngrade,
-  nodeNeedsVersionChange,
-} from '../../world/releases/canary.ts';
 import { findStrandedFrontend, setRelease } from '../../world/releases/metadata-writer.ts';
 import { releaseAt } from '../../world/releases/running-release.ts';
 import {

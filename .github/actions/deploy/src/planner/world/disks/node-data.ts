@@ -1,6 +1,6 @@
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
+import type { CanaryRecord } from '../canary/canary-types.ts';
 import type { FrontendRow } from '../nodes/status-rows.ts';
-import type { CanaryRecord } from '../releases/canary-verdict.ts';
 import type { SettingsOverriddenForUpgrade } from '../releases/upgrade-overrides.ts';
 import type { LoadLimit } from './load-limit.ts';
 

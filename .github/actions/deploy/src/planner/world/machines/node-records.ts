@@ -6,9 +6,9 @@
 
 import type { ServiceName } from '#compiler/contract/cluster-json.ts';
 import { SWITCHES_THAT_CAME_LATER } from '../../../stored/machine-records.ts';
+import type { CanaryRecord } from '../canary/canary-types.ts';
 import type { LoadLimit } from '../disks/load-limit.ts';
 import type { BeData, Drain, FeData, FeState, ImageGuard } from '../disks/node-data.ts';
-import type { CanaryRecord } from '../releases/canary-verdict.ts';
 import {
   type SettingsOverriddenForUpgrade,
   UPGRADE_SETTING_NAMES,

@@ -8,6 +8,7 @@ import type { ClusterJson } from '#compiler/contract/cluster-json.ts';
 import { envKeysOutsideDigest, withoutEnvKeys } from '#compiler/emit/env-files.ts';
 import { settingDefault } from '#compiler/releases/live-settings.ts';
 import { hideIfSecret } from '#compiler/rules/secret-detection.ts';
+import { declaredReleaseOf } from '../canary/canary.ts';
 import {
   type ClusterNode,
   isContainerUpToDate,
@@ -17,7 +18,6 @@ import {
 } from '../cluster-view.ts';
 import type { EditedFile } from '../machines/observed-machine.ts';
 import { isContainerRunning } from '../nodes/node-state.ts';
-import { declaredReleaseOf } from '../releases/canary.ts';
 import { reachedMachines, type SettingDrift, type World } from '../world.ts';
 import type { ConfTexts, RunningSetting } from './conf-sources.ts';
 import { confValueEqualsReportedValue } from './conf-values.ts';

@@ -10,6 +10,7 @@ import {
 } from '#compiler/releases/live-settings.ts';
 import { isCompilerOwnedKey } from '#compiler/rules/conf.ts';
 import { HIDDEN_VALUE, hideIfSecret, suggestEnvName } from '#compiler/rules/secret-detection.ts';
+import { declaredReleaseOf } from '../canary/canary.ts';
 import {
   type ClusterNode,
   type ClusterView,
@@ -19,7 +20,6 @@ import {
 } from '../cluster-view.ts';
 import { hasUpgradeOverrides } from '../disks/node-data.ts';
 import { countNodesByNoun, nodeNounOf } from '../nodes/placement.ts';
-import { declaredReleaseOf } from '../releases/canary.ts';
 import { IMAGE_WRITER_SETTING, UPGRADE_SETTING_NAMES } from '../releases/upgrade-overrides.ts';
 import { defaultReplicasOn } from '../replicas/replica-counts.ts';
 import { findNodeContainer, type SettingDrift, type World } from '../world.ts';

@@ -1,10 +1,11 @@
 /** Tells which nodes have exited by themselves lately, and whether the kernel killed them. */
-import { parseBootTimes } from '../machines/boot-times.ts';
+
 import { RECENT_EXIT_MS } from '#compiler/health/crash-checks.ts';
 import type {
   Container,
   ObservedMachine,
 } from '../../../planner/world/machines/observed-machine.ts';
+import { parseBootTimes } from '../machines/boot-times.ts';
 
 /** After a boot, nodes exit until their disks, their names and the other FEs are there. */
 export const BOOT_MS = 15 * 60_000;

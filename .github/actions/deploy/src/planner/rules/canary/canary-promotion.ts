@@ -10,10 +10,10 @@ import {
 } from '#compiler/base/way-out.ts';
 import { adviceToAcceptCanary, canaryTroubleText } from '#compiler/health/canary-check.ts';
 import { hasReleaseChangeBegun } from '../../due/now/what-runs-now.ts';
+import { pendingCanaryChanges } from '../../world/canary/canary.ts';
+import { earlierRatingText } from '../../world/canary/canary-comparison.ts';
 import type { ClusterView } from '../../world/cluster-view.ts';
 import { planProblem, type Refusal } from '../../world/refusal.ts';
-import { pendingCanaryChanges } from '../../world/releases/canary.ts';
-import { earlierRatingText } from '../../world/releases/canary-comparison.ts';
 
 /** A promotion that has begun must end, because a cluster must not stay between two releases. */
 export const isPromotionAhead = (view: ClusterView): boolean =>

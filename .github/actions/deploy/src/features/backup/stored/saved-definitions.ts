@@ -1,9 +1,9 @@
 /** Reads the users, grants, views and settings of a backup of any format. */
 import { parseJson } from '#compiler/contract/read-cluster-json.ts';
-import { BACKUP_FILE_NAMES, type BackupManifest } from '../../features/backup/decide/manifest.ts';
-import { NO_DEFINITIONS } from '../../features/backup/definitions/definitions.ts';
-import { isClusterDefinitions } from '../../features/backup/definitions/definitions-schema.ts';
-import type { SavedDefinitions } from '../../features/backup/definitions/restore-definitions.ts';
+import { BACKUP_FILE_NAMES, type BackupManifest } from '../decide/manifest.ts';
+import { NO_DEFINITIONS } from '../definitions/definitions.ts';
+import { isClusterDefinitions } from '../definitions/definitions-schema.ts';
+import type { SavedDefinitions } from '../definitions/restore-definitions.ts';
 import { parseDefinitionsScript } from './definitions-script.ts';
 
 type BackupFormat = BackupManifest['format'];

@@ -3,19 +3,16 @@ import type { Canary } from '#compiler/contract/cluster-json.ts';
 import type { MetricSample } from '#compiler/health/health-check.ts';
 import { VERB_DESCRIPTIONS } from '../../base/verbs.ts';
 import { hasReleaseChangeBegun } from '../../planner/due/now/what-runs-now.ts';
-import { isPromotionAhead } from '../../planner/rules/releases/canary-promotion.ts';
-import { type BeNode, type ClusterView, readOnlyView } from '../../planner/world/cluster-view.ts';
-import { isAnswering } from '../../planner/world/nodes/node-state.ts';
-import { runningCanary } from '../../planner/world/releases/canary.ts';
-import { compareCanary, nodesToCompare } from '../../planner/world/releases/canary-comparison.ts';
+import { isPromotionAhead } from '../../planner/rules/canary/canary-promotion.ts';
+import { runningCanary } from '../../planner/world/canary/canary.ts';
+import { compareCanary, nodesToCompare } from '../../planner/world/canary/canary-comparison.ts';
 import {
   CANARY_METRIC_NAMES,
   processFiguresOf,
-} from '../../planner/world/releases/canary-figures.ts';
-import type {
-  CanaryComparison,
-  ProcessFigures,
-} from '../../planner/world/releases/canary-verdict.ts';
+} from '../../planner/world/canary/canary-figures.ts';
+import type { CanaryComparison, ProcessFigures } from '../../planner/world/canary/canary-types.ts';
+import { type BeNode, type ClusterView, readOnlyView } from '../../planner/world/cluster-view.ts';
+import { isAnswering } from '../../planner/world/nodes/node-state.ts';
 import type { World } from '../../planner/world/world.ts';
 import {
   failedQueriesCommand,

@@ -11,8 +11,8 @@ import * as metrics from '#deploy/remote/starrocks/nodes/read-metrics.ts';
 import { canaryRatingLines } from '#deploy/report/canary-text.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
-import { keepWorseVerdict } from '#deploy/run/health/keep-canary-verdict.ts';
-import { readCanaryComparison } from '#deploy/run/health/read-canary.ts';
+import { keepWorseVerdict } from '#deploy/run/canary/keep-worse-rating.ts';
+import { readCanaryComparison } from '#deploy/run/canary/read-canary.ts';
 import type { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { reportOf } from '../../../report/days.ts';
 import {

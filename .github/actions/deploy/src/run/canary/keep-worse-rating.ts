@@ -1,8 +1,8 @@
 import { nullOnDeployError } from '../../base/error.ts';
 import type { Plan } from '../../planner/plan/plan.ts';
+import { runningCanary, withEarlierRating } from '../../planner/world/canary/canary.ts';
 import { readOnlyView } from '../../planner/world/cluster-view.ts';
 import { worldAfterOperation } from '../../planner/world/operation.ts';
-import { runningCanary, withEarlierRating } from '../../planner/world/releases/canary.ts';
 import type { World } from '../../planner/world/world.ts';
 import type { ClusterMachines } from '../machines/cluster-machines.ts';
 import type { RunOptions } from '../run-state.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { knownValue, unknownWithReason } from '#compiler/base/known-or-unknown.ts';
-import type { NodeFigures, ProcessFigures } from '#deploy/planner/world/releases/canary-verdict.ts';
-import { compareWithOthers } from '#deploy/planner/world/releases/compare-canary.ts';
+import type { NodeFigures, ProcessFigures } from '#deploy/planner/world/canary/canary-types.ts';
+import { compareWithOthers } from '#deploy/planner/world/canary/compare-canary.ts';
 
 const HOUR = 3600;
 const of = (failed: number, total: number) => ({ failed, total });

@@ -7,8 +7,8 @@ import type { Canary } from '#compiler/contract/cluster-json.ts';
 import { compareReleases, isAtLeast } from '#compiler/releases/release-table.ts';
 import type { ClusterNode, ClusterView } from '../cluster-view.ts';
 import { memoize } from '../memoize.ts';
-import type { CanaryRecord } from './canary-verdict.ts';
-import { releaseAt } from './running-release.ts';
+import { releaseAt } from '../releases/running-release.ts';
+import type { CanaryRecord } from './canary-types.ts';
 
 /** The release that cluster.yaml declares for this node: the canary's, or else `starrocks.version`. */
 export const declaredReleaseOf = (

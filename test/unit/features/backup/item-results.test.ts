@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { provesBackup } from '#deploy/features/backup/decide/verdict.ts';
+import { provesBackup } from '#deploy/features/backup/decide/item-results.ts';
 import type { ItemResult } from '#deploy/report/item-result.ts';
 
 describe('a restore', () => {

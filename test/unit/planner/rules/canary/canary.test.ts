@@ -6,9 +6,9 @@ import { makePlan, simulateRun } from '#deploy/planner/plan/plan.ts';
 import { provePlan } from '#deploy/planner/prove/prove.ts';
 import { rolloutDangers, summarizeLivePlan } from '#deploy/planner/review/headline.ts';
 import { verifyCluster } from '#deploy/planner/verify/verify.ts';
+import { pendingCanaryChanges, runningCanary } from '#deploy/planner/world/canary/canary.ts';
 import { worldAfterHeartbeats } from '#deploy/planner/world/cluster-model.ts';
 import { type RunRequest, readOnlyView } from '#deploy/planner/world/cluster-view.ts';
-import { pendingCanaryChanges, runningCanary } from '#deploy/planner/world/releases/canary.ts';
 import { stepTitle } from '#deploy/planner/world/step.ts';
 import type { World } from '#deploy/planner/world/world.ts';
 import {

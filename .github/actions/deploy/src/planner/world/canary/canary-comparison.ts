@@ -7,7 +7,7 @@ import type { CanaryFacts } from '#compiler/health/health-check.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
 import { releaseOfContainer, withEarlierRating } from './canary.ts';
 import { crashesSince, plannedStartMs } from './canary-figures.ts';
-import type { CanaryComparison, NodeFigures, ProcessFigures } from './canary-verdict.ts';
+import type { CanaryComparison, NodeFigures, ProcessFigures } from './canary-types.ts';
 import { type CanaryFinding, compareWithOthers } from './compare-canary.ts';
 
 /** One node that is worse decides, even if another cannot be read. */

@@ -4,7 +4,7 @@ import { exitCodeOfReport } from '#deploy/cli/run-in-terminal.ts';
 import { driftRows } from '#deploy/report/drift-issue.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunAsPlainText } from '#deploy/report/run-log.ts';
-import { durationText, hasChanges, runResultSentence } from '#deploy/report/verdict.ts';
+import { durationText, hasChanges, runResultSentence } from '#deploy/report/run-result.ts';
 import { runAnnotations } from '#deploy/report/workflow-log.ts';
 import { HEALTHY, report } from './sample.ts';
 

@@ -1,22 +1,19 @@
-import type { RoutineLoad } from '../../features/backup/decide/routine-load.ts';
-import { LOCKED_PASSWORD_HASH } from '../../features/backup/definitions/accounts.ts';
-import {
-  type ClusterDefinitions,
-  NO_DEFINITIONS,
-} from '../../features/backup/definitions/definitions.ts';
-import type { ViewDefinition } from '../../features/backup/definitions/views.ts';
 import type {
   Grantee,
   ResourceGroup,
   SqlUser,
-} from '../../planner/world/accounts/account-types.ts';
+} from '../../../planner/world/accounts/account-types.ts';
 import {
   parseGrantRows,
   parseUserName,
   userIdentitySql,
-} from '../../remote/starrocks/accounts/grants.ts';
-import { propertiesOf } from '../../remote/starrocks/accounts/resource-groups.ts';
-import { sqlTokens } from '../../remote/starrocks/session/split-statements.ts';
+} from '../../../remote/starrocks/accounts/grants.ts';
+import { propertiesOf } from '../../../remote/starrocks/accounts/resource-groups.ts';
+import { sqlTokens } from '../../../remote/starrocks/session/split-statements.ts';
+import type { RoutineLoad } from '../decide/routine-load.ts';
+import { LOCKED_PASSWORD_HASH } from '../definitions/accounts.ts';
+import { type ClusterDefinitions, NO_DEFINITIONS } from '../definitions/definitions.ts';
+import type { ViewDefinition } from '../definitions/views.ts';
 
 /**
  * Reads definitions.sql of a backup of format 1 into data, so that none of it is sent as it is: the script holds what

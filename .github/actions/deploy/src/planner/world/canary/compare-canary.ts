@@ -4,7 +4,7 @@
  */
 import { plural } from '#compiler/base/message-text.ts';
 import { type CanaryRating, formatCount } from '#compiler/health/health-check.ts';
-import type { FailureCount, NodeFigures, ProcessFigures } from './canary-verdict.ts';
+import type { FailureCount, NodeFigures, ProcessFigures } from './canary-types.ts';
 
 export interface CanaryFinding {
   readonly verdict: Exclude<CanaryRating, 'no-difference'>;

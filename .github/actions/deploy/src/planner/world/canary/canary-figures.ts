@@ -11,7 +11,7 @@ import {
 import type { MetricSample } from '#compiler/health/health-check.ts';
 import { parseStarRocksByteSize } from '../byte-sizes.ts';
 import { type BeNode, type ClusterView, isComputeNode } from '../cluster-view.ts';
-import type { ProcessFigures } from './canary-verdict.ts';
+import type { ProcessFigures } from './canary-types.ts';
 
 /** Absent until the node has run a query. It has a sample for each resource group. */
 const QUERIES = 'starrocks_be_resource_group_total_queries';

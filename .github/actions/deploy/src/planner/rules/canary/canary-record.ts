@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Canary } from '#compiler/contract/cluster-json.ts';
-import { isSelectedAndReachable } from '../../world/cluster-view.ts';
 import {
   isAbsentCanaryGivenUp,
   runningCanary,
   withEarlierRating,
-} from '../../world/releases/canary.ts';
+} from '../../world/canary/canary.ts';
+import { isSelectedAndReachable } from '../../world/cluster-view.ts';
+import { isReleaseChangePostponed, pendingVersionChange } from '../releases/release-turns.ts';
 import { type Rule, runStepsDecisionOrNull } from '../rule.ts';
 import { nodeStep } from '../step-builders.ts';
-import { isReleaseChangePostponed, pendingVersionChange } from './release-turns.ts';
 
 /**
  * Keeps the record of the canary on the FEs' machines. A new canary is saved before it starts, because the run may end
