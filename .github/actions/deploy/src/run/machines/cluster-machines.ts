@@ -28,7 +28,7 @@ import type { LoadKind } from '../../planner/world/loads/load-jobs.ts';
 import { hasUnreadOrAutomaticBlacklists } from '../../planner/world/nodes/blacklists.ts';
 import { servicePlacementsOf } from '../../planner/world/nodes/placement.ts';
 import type { ClusterStatusRows } from '../../planner/world/nodes/status-rows.ts';
-import { type Operation, serviceStoppedBy } from '../../planner/world/operation.ts';
+import { type Operation, serviceStoppedBy, writesRecord } from '../../planner/world/operation.ts';
 import type { IdCounter } from '../../planner/world/recovery/recovery-types.ts';
 import { qualifiedTableName } from '../../planner/world/replicas/replica-map.ts';
 import {
@@ -554,7 +554,7 @@ export class ClusterMachines implements FleetOperations {
 const keepsRows = (operation: Operation): boolean =>
   operation.kind === 'sql'
     ? ['addToBlacklist', 'removeFromBlacklist', 'setSwitches'].includes(operation.statement.kind)
-    : operation.kind === 'writeBlacklisted';
+    : writesRecord(operation, 'blacklisted');
 
 /**
  * Leaves out the probes that cost statements. Under a leader, the rows tell a wait all that it needs to know about an FE that

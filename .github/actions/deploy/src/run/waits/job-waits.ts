@@ -26,6 +26,7 @@ import {
 } from '../../planner/world/loads/jobs-running.ts';
 import { blacklistEntriesForBackend } from '../../planner/world/nodes/blacklists.ts';
 import { hasLostDisk, isDown, isServing } from '../../planner/world/nodes/node-state.ts';
+import { writesRecord } from '../../planner/world/operation.ts';
 import type { OpenTransaction } from '../../planner/world/replicas/drain-facts.ts';
 import { type Step, stoppedNodes } from '../../planner/world/step.ts';
 import { isAtConnectionLimit, nodeKey, type World } from '../../planner/world/world.ts';
@@ -394,7 +395,7 @@ function harmToJobs(steps: readonly Step[], view: ClusterView): HarmToJobs | nul
   const stops = (node: FeNode | BeNode): boolean =>
     stoppedKeys.has(node.key) && node.row !== null && !isDown(node);
   const blacklistedKeys = operations.flatMap(operation =>
-    operation.kind === 'writeBlacklisted' ? nodeKey(operation.host, operation.service) : [],
+    writesRecord(operation, 'blacklisted') ? nodeKey(operation.host, operation.service) : [],
   );
 
   // The stop of a node that does not work may be the repair for which the loads wait.

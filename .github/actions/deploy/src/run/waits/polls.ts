@@ -1,6 +1,6 @@
 import { WAIT_FOR_LOADS } from '../../planner/rules/loads/loads.ts';
 import type { ClusterView } from '../../planner/world/cluster-view.ts';
-import type { Operation } from '../../planner/world/operation.ts';
+import { type Operation, writesRecord } from '../../planner/world/operation.ts';
 import { type PlannerDecision, type Step, stoppedNodes } from '../../planner/world/step.ts';
 import type { ObservationScope } from '../converge-types.ts';
 import { nodesBeingWaitedFor } from './waits.ts';
@@ -101,7 +101,7 @@ export const everythingAfter = (steps: readonly Step[]): ObservationScope => ({
 const changesOnlySettings = (operation: Operation): boolean =>
   operation.kind === 'sql'
     ? ['setSwitches', 'setImageWriter'].includes(operation.statement.kind)
-    : ['writeSwitches', 'writeImageGuard'].includes(operation.kind);
+    : writesRecord(operation, 'switches') || writesRecord(operation, 'image-guard');
 
 /** Returns what to ask for after these steps have succeeded. After a stop, a wait usually follows. */
 export function scopeAfterSteps(steps: readonly Step[]): ObservationScope {
