@@ -11,7 +11,7 @@ import * as metrics from '#deploy/remote/starrocks/nodes/read-metrics.ts';
 import { canaryRatingLines } from '#deploy/report/canary-text.ts';
 import { jobSummary } from '#deploy/report/job-summary.ts';
 import { renderRunSummaryScreen } from '#deploy/report/run-screen.ts';
-import { keepWorseVerdict } from '#deploy/run/canary/keep-worse-rating.ts';
+import { keepWorseRating } from '#deploy/run/canary/keep-worse-rating.ts';
 import { readCanaryComparison } from '#deploy/run/canary/read-canary.ts';
 import type { ClusterMachines } from '#deploy/run/machines/cluster-machines.ts';
 import { reportOf } from '../../../report/days.ts';
@@ -307,7 +307,7 @@ describe('a run that restarts the canary', () => {
     const options = { desired: { cluster: desired, filesByHost: new Map() } };
     // Under the locks, a machine reports no crashes.
     const locked = withMachine(start, CANARY, machine => ({ ...machine, crashing_since: {} }));
-    const kept = await keepWorseVerdict(
+    const kept = await keepWorseRating(
       options,
       machines,
       { before: start, world: locked },

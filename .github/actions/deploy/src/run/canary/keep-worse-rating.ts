@@ -14,7 +14,7 @@ import { compareRunningCanary } from './read-canary.ts';
  * @param worlds only the observation `before` the locks has the crashes
  * @returns `world`, with the new record
  */
-export async function keepWorseVerdict(
+export async function keepWorseRating(
   { desired: { cluster } }: Pick<RunOptions, 'desired'>,
   machines: Pick<ClusterMachines, 'connections' | 'liveCluster' | 'lockedHosts' | 'run' | 'notes'>,
   { before, world }: { readonly before: World; readonly world: World },
