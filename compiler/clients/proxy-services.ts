@@ -140,7 +140,7 @@ function haproxyConfig(
   const bePorts = hosts.flatMap(({ address: machine, be }) =>
     be.map(
       ({ ports: { be_http_port } }) =>
-        `  server ${machine}:${be_http_port} ${hostPort(machine, be_http_port)}\n`,
+        `  server ${machine}:port_${be_http_port} ${hostPort(machine, be_http_port)}\n`,
     ),
   );
 

@@ -81,7 +81,7 @@ end
 
 local function is_be(place)
   for name, server in pairs(core.backends.be_ports.servers) do
-    local host, port = name:match('^(.+):(%d+)$')
+    local host, port = name:match('^(.+):port_(%d+)$')
     local address = address_of(host)
     if place == (address and address .. ':' .. port or server:get_addr()) then return true end
   end
