@@ -9,11 +9,11 @@ const on = (release: string, login?: boolean, hosts = three): string =>
   ).replace('3.3.18', release);
 
 const warningsOf = (change: BaseAndHeadConfigs): string[] =>
-  reviewChange(change).dangers.filter(text => text.includes('ask for a login'));
+  reviewChange(change).dangers.filter(text => text.includes('asks for a login'));
 
 it('warns of the login that an upgrade brings, for which the BEs wait beside a Prometheus', () => {
   expect(warningsOf(sides(on('4.1.2'), on('4.1.10')))).toEqual([
-    expect.stringMatching(/wait with that.*load_tracking_logs/),
+    expect.stringMatching(/of 3 BEs .*That waits.*load_tracking_logs/),
   ]);
 });
 

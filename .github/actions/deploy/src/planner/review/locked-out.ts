@@ -14,6 +14,7 @@ import {
   isNewMachine,
   isReinstalled,
 } from '../world/firewall/wanted-filters.ts';
+import { countNodesByNoun } from '../world/nodes/placement.ts';
 import type { Step } from '../world/step.ts';
 
 interface FilterChange {
@@ -126,15 +127,16 @@ export function httpLoginWarning(base: ClusterJson | null, head: ClusterJson): s
       const before = hostsBefore.get(address)?.be.find(service => service.name === name);
       const isNew = before !== undefined && before.http_login !== http_login;
       // A BE with the default may still be waiting for a reader.
-      return isNew && before.http_login !== 'declared' ? (http_login ?? []) : [];
+      const mayLackIt = isNew && before.http_login !== 'declared';
+      return mayLackIt && http_login !== undefined ? [{ name, http_login }] : [];
     }),
   );
   if (newLogins.length === 0) return [];
 
-  const readers = newLogins.includes('declared')
+  const readers = newLogins.some(({ http_login }) => http_login === 'declared')
     ? 'Your own Prometheus needs a StarRocks user then.'
-    : 'They wait with that if the deploy sees your own Prometheus, but any other reader of their metrics needs a StarRocks user.';
+    : 'That waits if the deploy sees your own Prometheus, but any other reader of the metrics needs a StarRocks user.';
   return [
-    `From their next start, the BEs ask for a login on their HTTP port. ${readers} Loaders read rejected rows from the ErrorURL, because \`load_tracking_logs\` cannot.`,
+    `After the next start, the HTTP port of ${countNodesByNoun(newLogins.map(({ name }) => name))} asks for a login. ${readers} Loaders read rejected rows from the ErrorURL, because \`load_tracking_logs\` cannot.`,
   ];
 }
