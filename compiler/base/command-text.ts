@@ -88,14 +88,14 @@ export function setClusterOfCommands(options: ClusterOptions | null): void {
   clusterOptions = options;
 }
 
-/** Runs `work` as if no cluster had been chosen yet. */
+/** Runs `work` as if no cluster had been chosen yet. A cluster that `work` chooses stays, as when main.ts loads. */
 export function withoutClusterInCommands<T>(work: () => T): T {
   const chosen = clusterOptions;
   clusterOptions = null;
   try {
     return work();
   } finally {
-    clusterOptions = chosen;
+    clusterOptions ??= chosen;
   }
 }
 

@@ -9,6 +9,7 @@ import {
   setClusterOfCommands,
   spellCommand,
   withClusterInCommands,
+  withoutClusterInCommands,
 } from '#compiler/base/command-text.ts';
 import { shellLine } from '#compiler/base/shell-words.ts';
 import { command } from '#compiler/base/way-out.ts';
@@ -235,4 +236,12 @@ describe.each([
     expect(printed).toMatch(/ --cluster \w+$/);
     expect(JSON.parse(readFileSync(file('generated/cluster.json'), 'utf8')).hosts).toHaveLength(3);
   });
+});
+
+it('keeps a cluster that is chosen while a module loads, as main.ts does in the bundle', () => {
+  onTestFinished(() => setClusterOfCommands(null));
+  withoutClusterInCommands(() => setClusterOfCommands(() => ['--cluster', 'eu']));
+
+  expect(withoutClusterInCommands(() => spellCommand('deploy'))).toBe('npm run deploy');
+  expect(spellCommand('deploy')).toBe('npm run deploy -- --cluster eu');
 });
