@@ -219,7 +219,16 @@ async function prepareMachinesOfPlan(options: TerminalOptions, plan: RunReport):
   const hosts = machinesToPrepare(plan);
   if (hosts.length === 0) return false;
 
-  const input = await runInputFromCliOptions('status', { ...options, hosts: hosts.join(',') });
+  // `status` would refuse the options that only a deploy takes, such as a consent.
+  const { cluster, generated, knownHosts, identity, timeouts } = options;
+  const input = await runInputFromCliOptions('status', {
+    cluster,
+    generated,
+    knownHosts,
+    ...(identity !== undefined && { identity }),
+    ...(timeouts !== undefined && { timeouts }),
+    hosts: hosts.join(','),
+  });
   await using examiner = new MachineExaminer(await prepareRunWithoutSql(input, process.env));
   return (await prepareMachines(examiner, await examiner.look(), {})) !== null;
 }
