@@ -9,11 +9,15 @@ import type { RunReport } from './run-report.ts';
 const saysTheSame = ({ health, found }: Deviation, { message }: Problem): boolean =>
   health === 'fail' && found === message;
 
+const isDownNodeOn = ({ kind, node }: Deviation, host: Problem['host']): boolean =>
+  ['dead', 'silent'].includes(kind) && host === splitNodeKey(node ?? '').host;
+
 /** The headline names the nodes of such a machine, and the tables have their rows. */
-const followsFromDeadMachine = ({ kind, node }: Deviation, { code, host }: Problem): boolean =>
-  code === 'E_UNREACHABLE' &&
-  ['dead', 'silent'].includes(kind) &&
-  host === splitNodeKey(node ?? '').host;
+const followsFromDeadMachine = (finding: Deviation, { code, host }: Problem): boolean =>
+  code === 'E_UNREACHABLE' && isDownNodeOn(finding, host);
+
+export const isOnUnreachableMachine = (finding: Deviation, { diagnoses }: RunReport): boolean =>
+  diagnoses.some(({ code, node }) => code === 'D_UNREACHABLE' && isDownNodeOn(finding, node));
 
 export const isRepeatedByProblem = (finding: Deviation, { problems }: RunReport): boolean =>
   problems.some(

@@ -22,7 +22,11 @@ import {
 } from './note.ts';
 import { renderNoteForLog } from './note-renderers.ts';
 import { availabilityImpactPhrases, describeImpactOnClients } from './phases.ts';
-import { isRepeatedByProblem, withoutFailedChecks } from './repeated-causes.ts';
+import {
+  isOnUnreachableMachine,
+  isRepeatedByProblem,
+  withoutFailedChecks,
+} from './repeated-causes.ts';
 import type { HostOutcome, RunReport, StepOutcome, StepReport } from './run-report.ts';
 import {
   hostOutcomeText,
@@ -143,17 +147,12 @@ function findingNotes(report: RunReport): Note[] {
     ) ||
     followsFromNewAddress(report, finding);
 
-  // The tables still have the rows of the nodes on such a machine.
-  const isOnUnreachableMachine = ({ kind, node }: Deviation): boolean =>
-    ['dead', 'silent'].includes(kind) &&
-    diagnoses.some(
-      diagnosis =>
-        diagnosis.code === 'D_UNREACHABLE' && diagnosis.node === splitNodeKey(node ?? '').host,
-    );
-
   return mergedFindingNotes(
     ownFindings(report)
-      .filter(finding => !isOnUnreachableMachine(finding) && !isRepeatedByProblem(finding, report))
+      .filter(
+        finding =>
+          !isOnUnreachableMachine(finding, report) && !isRepeatedByProblem(finding, report),
+      )
       .map(finding => (isDiagnosed(finding) ? { ...finding, hint: '' } : finding)),
     cluster,
   );
