@@ -1,9 +1,7 @@
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { seriesOf } from '#compiler/releases/release-table.ts';
 import type { Exchange } from './answers.ts';
-
-/** The release whose real answers are recorded. */
-export const RECORDED_RELEASE = '4.1.8';
 
 /**
  * The metrics for which the transcripts have asked `be_metrics`. The list does not follow the health checks, because a
@@ -15,12 +13,17 @@ export const RECORDED_BE_METRICS: readonly string[] = [
   'starrocks_be_max_tablet_rowset_num',
 ];
 
-const FILE = join(import.meta.dirname, '../stand-in/transcripts/4.1/contract.txt');
+/** Each series that gets fixes has one record. */
+const fileOf = (release: string): string =>
+  join(import.meta.dirname, '../stand-in/transcripts', seriesOf(release), 'contract.txt');
 
 /** Each question stands behind `> `, and its answer below it. */
 export const asText = (exchanges: readonly Exchange[]): string =>
   exchanges.map(({ question, whole }) => `> ${question}\n${whole}\n`).join('\n');
 
-export const readRecord = (): string => readFileSync(FILE, 'utf8');
+export const readRecord = (release: string): string => readFileSync(fileOf(release), 'utf8');
 
-export const writeRecord = (text: string): void => writeFileSync(FILE, text);
+export function writeRecord(release: string, text: string): void {
+  mkdirSync(dirname(fileOf(release)), { recursive: true });
+  writeFileSync(fileOf(release), text);
+}

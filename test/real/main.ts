@@ -6,8 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { plural } from '#compiler/base/message-text.ts';
-import { RECOMMENDED_RELEASE, seriesOf } from '#compiler/releases/release-table.ts';
-import { RECORDED_RELEASE } from '../contract/record.ts';
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
 import {
   DAYS_FILE,
   DAYS_VARIABLE,
@@ -44,8 +43,8 @@ npm run test:real -- [STORY …] [--shard 1/3] [--one-machine] [--record]
 npm run test:real -- days [--ordinary | --lives] [--seed N] [--runs N]
   Random days. Also --day NAME, --against VERSION and --stand-in.
 
-  --release 4.1.8   the release of the images
-  --next 4.2.0      the release to which stories change
+  --release 4.1.10  the release of the images
+  --next 4.2.2      the release to which stories change
   --images FOLDER   take the images from there, and download none
   --report FOLDER   keep the results there, and the logs of failed stories
 
@@ -176,11 +175,6 @@ function chosenStories(): readonly string[] {
     refuse('--shard takes a part of a whole, such as 2/3.');
   return own.filter(name => !leftOut.includes(name));
 }
-
-if (values.record && seriesOf(release) !== seriesOf(RECORDED_RELEASE))
-  refuse(
-    `The recorded answers are those of ${seriesOf(RECORDED_RELEASE)}, so --record needs a release of that series.`,
-  );
 
 async function wantedDays(): Promise<WantedDays> {
   const [seed, runs] = [Number(values.seed ?? Date.now() % 2 ** 31), Number(values.runs ?? 1)];
