@@ -17,9 +17,8 @@ export interface ImageConfig {
 export interface RealRun {
   /** Holds the unpacked images: see `unpackedAt`. */
   readonly folder: string;
-  readonly release: string;
-  /** The release to which stories change; null if none was named. */
-  readonly next: string | null;
+  /** Stories begin with the first one, and change to the second. Only `there-and-back` goes through further ones. */
+  readonly releases: readonly string[];
   /** The answers to the contract replace the recorded ones. */
   readonly record: boolean;
 }
@@ -46,9 +45,9 @@ export function realImage(
   return { root, config: JSON.parse(readFileSync(`${root}.json`, 'utf8')) };
 }
 
-/** Returns the one or two releases of the real images, or else those that the stand-in shall play. */
+/** Returns the releases of the real images, or else those that the stand-in shall play. */
 export const releasesOfRun = (...played: readonly string[]): readonly string[] =>
-  run === null ? played : [run.release, ...(run.next === null ? [] : [run.next])];
+  run?.releases ?? played;
 
 /** Extends time limits for real images: a real FE takes 10 to 45 s to start, and several of them share this machine. */
 export const patience = (ms: number): number => (isReal ? 5 * ms : ms);

@@ -45,6 +45,7 @@ npm run test:real -- days [--ordinary | --lives] [--seed N] [--runs N]
 
   --release 4.1.10  the release of the images
   --next 4.2.2      the release to which stories change
+  --later RELEASE   a further one for there-and-back; it may be repeated
   --images FOLDER   take the images from there, and download none
   --report FOLDER   keep the results there, and the logs of failed stories
 
@@ -56,6 +57,7 @@ const OPTIONS = {
   'object-storage': { type: 'boolean', default: false },
   release: text,
   next: text,
+  later: { ...text, multiple: true },
   images: text,
   shard: text,
   report: text,
@@ -108,6 +110,8 @@ if (
     (values['stand-in'] || values.ordinary || values.lives)) !== false
 )
   refuse('--seed, --runs, --day, --ordinary, --lives and --stand-in are only for `days`.');
+if (values.later !== undefined && positionals.join() !== 'there-and-back')
+  refuse('--later is only for `there-and-back`.');
 if (values.against !== undefined && !values.lives) refuse('--against is only for `days --lives`.');
 
 const report = values.report === undefined ? null : resolve(values.report);
@@ -215,8 +219,7 @@ const { signal } = interruption;
 
 const run: RealRun = {
   folder: await mkdtemp(join(labRoot, 'images-')),
-  release,
-  next,
+  releases: next === null ? [release] : [release, next, ...(values.later ?? [])],
   record: values.record,
 };
 const env: Variables = {
@@ -251,7 +254,7 @@ async function checkRoomFor(images: number): Promise<void> {
 
 /** Finds out before the downloads whether the trial can run here. */
 async function checkThisComputer(): Promise<void> {
-  await checkRoomFor(KINDS.length * (next === null ? 1 : 2));
+  await checkRoomFor(KINDS.length * run.releases.length);
   print('Booting one machine, to see whether a lab works here.');
   if (
     !(await runConfined(
@@ -270,7 +273,7 @@ async function checkThisComputer(): Promise<void> {
 
 async function unpackImages(): Promise<ImageOrigin[]> {
   const images: ImageOrigin[] = [];
-  for (const one of values['stand-in'] ? [] : next === null ? [release] : [release, next])
+  for (const one of values['stand-in'] ? [] : run.releases)
     for (const kind of KINDS) {
       signal.throwIfAborted();
       const { bavail, bsize } = await statfs(run.folder);
