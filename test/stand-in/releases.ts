@@ -114,5 +114,14 @@ export const endsGracefully = (release: string, role: 'leader' | 'other'): boole
       : FIRST_RELEASE_BY_FEATURE.followerDrains,
   );
 
-/** Returns whether errors have the texts of 4.1, and not those of 3.5. That they came with 4.0 is assumed. */
-export const hasNewErrorTexts = (release: string): boolean => isAtLeast(release, '4.0.0');
+/** From 4.0 on, a variable that takes true or false refuses other words as a wrong type. */
+export const blamesTypeOfVariable = (release: string): boolean => isAtLeast(release, '4.0.0');
+
+/** 4.1 has shortened the error for a user that exists. */
+export const hasShortUserError = (release: string): boolean => isAtLeast(release, '4.1.0');
+
+/** From 4.1.2 on, the rows of transactions end with two further columns (TransProcDir.java). */
+export const showsNoOpPublish = (release: string): boolean => isAtLeast(release, '4.1.2');
+
+/** From 4.0 on, the row of a partition's index has the number of its tablets (IndicesProcDir.java). */
+export const countsTabletsOfIndex = (release: string): boolean => isAtLeast(release, '4.0.0');

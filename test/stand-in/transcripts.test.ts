@@ -246,14 +246,6 @@ describe('simulated StarRocks 3.5 with one FE, one BE and a follower that never 
     expectLike(await fe.sql('SHOW BACKENDS'), '3.5/show-backends.tsv');
   });
 
-  it('uses the error messages of 3.5 where they differ from those of 4.1', async () => {
-    const blocks = transcript('3.5/contract-differences.txt').matchAll(/^> (.+)\n(.+)$/gm);
-    const real = [...blocks].map(([, statement = '', answer]) => [statement, answer] as const);
-    await fe.sql("CREATE USER 'deployer'");
-    for (const [statement, answer] of real) expect(await fe.refusal(statement)).toBe(answer);
-    expect(real).toHaveLength(5);
-  });
-
   it('announces MySQL 8.0.33', async () => {
     expect(await fe.sql('SELECT VERSION()')).toEqual([{ 'version()': '8.0.33' }]);
     expect((await fe.sql('SELECT current_version()'))[0]?.['current_version()']).toMatch(

@@ -101,7 +101,8 @@ function checkOpenFiles(conf: ReadonlyMap<string, string>): void {
   if (!(Number(limit) < least)) return;
   const why = `File descriptor number is less than ${least}. Please use (ulimit -n) to set a value equal or greater than ${least}`;
   log('ERROR', why, 'storage_engine.cpp:428');
-  fatal('Internal error: file descriptors limit is too small');
+  log('ERROR', 'file descriptors limit is too small');
+  process.exit(1);
 }
 
 function storage(conf: ReadonlyMap<string, string>): readonly StoragePath[] {

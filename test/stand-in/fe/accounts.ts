@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { hasNewErrorTexts } from '../releases.ts';
+import { hasShortUserError } from '../releases.ts';
 import { passwordHash } from '../wire/mysql-packets.ts';
 import {
   asks,
@@ -196,7 +196,7 @@ const setProperties = (name: string | undefined, list: string | undefined) =>
   );
 
 const userExistsText = (account: string, release: string): string =>
-  hasNewErrorTexts(release)
+  hasShortUserError(release)
     ? `user ${account} already exists!`
     : `Operation CREATE USER failed for ${account} : user already exists`;
 

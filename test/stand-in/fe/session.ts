@@ -481,7 +481,8 @@ function proc({ fe, time_zone }: Pick<Session, 'fe' | 'time_zone'>, path: string
   const backend = /^backends\/(.+)$/.exec(name)?.[1];
   if (backend !== undefined) return diskRows(state, backend, processOf(fe));
   const folder =
-    databaseFolder(state, name) ?? tabletFolder(state, name, zoneOfRows(fe.release, time_zone));
+    databaseFolder(state, name) ??
+    tabletFolder(state, name, fe.release, zoneOfRows(fe.release, time_zone));
   if (folder !== null) return folder;
   if (name === 'tasks') return taskRows(state);
   if (name === 'statistic') return statisticRows(state);

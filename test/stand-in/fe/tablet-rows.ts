@@ -1,4 +1,5 @@
 import { now, timeIn } from '../process/clock.ts';
+import { countsTabletsOfIndex, showsNoOpPublish } from '../releases.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { bucketRows, colocationRows } from './colocation.ts';
 import { transactionRow } from './held-drains.ts';
@@ -52,7 +53,12 @@ export function tabletRow(state: ClusterState, id: number): Table {
 }
 
 /** Folders of SHOW PROC about single tablets and running work; null for a path that is none of them. */
-export function tabletFolder(state: ClusterState, path: string, zone: string): Table | null {
+export function tabletFolder(
+  state: ClusterState,
+  path: string,
+  release: string,
+  zone: string,
+): Table | null {
   const [, database] = /^statistic\/(\d+)$/.exec(path) ?? [];
   if (database !== undefined) {
     const ids = allTablets(state).flatMap(one =>
@@ -65,7 +71,7 @@ export function tabletFolder(state: ClusterState, path: string, zone: string): T
   const [, tableId] = /^dbs\/\d+\/(\d+)\/partitions\/\d+\/\d+$/.exec(path) ?? [];
   if (tableId !== undefined) return indexRows(state, Number(tableId));
   const [, partitioned] = /^dbs\/\d+\/(\d+)\/partitions\/\d+$/.exec(path) ?? [];
-  if (partitioned !== undefined) return partitionIndexRows(state, Number(partitioned));
+  if (partitioned !== undefined) return partitionIndexRows(state, Number(partitioned), release);
   const [, tabletId] = /^dbs\/\d+\/\d+\/partitions\/\d+\/\d+\/(\d+)$/.exec(path) ?? [];
   if (tabletId !== undefined) return tabletReplicaRows(state, Number(tabletId));
   if (path === 'colocation_group') return colocationRows(state);
@@ -92,11 +98,15 @@ export function tabletFolder(state: ClusterState, path: string, zone: string): T
     // Any other write of the stand-in is over at once.
     const name = databasesOf(state)[Number(databaseId) - FIRST_DATABASE];
     const open = runningTransactions(state).filter(one => one.database === name);
-    if (id === undefined)
-      return table(
-        TRANSACTION,
-        open.map(one => transactionRow(one, zone)),
-      );
+    if (id === undefined) {
+      const rows = open.map(one => transactionRow(one, zone));
+      return showsNoOpPublish(release)
+        ? table(
+            `${TRANSACTION} NoOpPublish NoOpPublishReason`,
+            rows.map(row => [...row, 'false', '']),
+          )
+        : table(TRANSACTION, rows);
+    }
     const written = open.flatMap(
       one => (one.id === Number(id) && state.databases?.[one.database]?.[one.table]) || [],
     );
@@ -158,20 +168,18 @@ const SCHEDULED =
   'TabletId Type Medium Status State OrigPrio DynmPrio SrcBe SrcPath DestBe DestPath Timeout Create LstSched LstVisit Finished Rate FailedSched FailedRunning LstAdjPrio VisibleVer VisibleVerHash CmtVer CmtVerHash ErrMsg';
 
 /** IndicesProcDir.java */
-const partitionIndexRows = (state: ClusterState, tableId: number): Table =>
-  table(
-    'IndexId IndexName State LastConsistencyCheckTime TabletBalanceStat Tablets',
+function partitionIndexRows(state: ClusterState, tableId: number, release: string): Table {
+  const hasCount = countsTabletsOfIndex(release);
+  return table(
+    `IndexId IndexName State LastConsistencyCheckTime TabletBalanceStat${hasCount ? ' Tablets' : ''}`,
     definedTables(state)
       .filter((one, at) => tableIdOf(state, one, at) === tableId)
       .map(one => [
-        INDEX,
-        one.table,
-        'NORMAL',
-        'NULL',
-        '{"balanced":true}',
-        tabletsOf(state, one).length,
+        ...[INDEX, one.table, 'NORMAL', 'NULL', '{"balanced":true}'],
+        ...(hasCount ? [tabletsOf(state, one).length] : []),
       ]),
   );
+}
 
 /** ReplicasProcNode.java */
 const tabletReplicaRows = (state: ClusterState, tabletId: number): Table =>

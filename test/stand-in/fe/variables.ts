@@ -1,5 +1,5 @@
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
-import { hasNewErrorTexts } from '../releases.ts';
+import { blamesTypeOfVariable } from '../releases.ts';
 import {
   asks,
   type CatalogRule,
@@ -55,7 +55,7 @@ function defaultOf(name: string): string {
 function asStored(name: string, value: string, release: string): string {
   if (/^(true|false)$/.test(defaultOf(name))) {
     if (/^(on|true|1|off|false|0)$/i.test(value)) return String(/^(on|true|1)$/i.test(value));
-    throw hasNewErrorTexts(release)
+    throw blamesTypeOfVariable(release)
       ? new SqlError(`Incorrect argument type to variable '${name}'`, 1232, '42000')
       : new SqlError(`Variable '${name}' can't be set to the value of '${value}'`, 1231, '42000');
   }
