@@ -27,9 +27,9 @@ export const storyRelease = (played: string = RECOMMENDED_RELEASE): string =>
 export function storyReleases(
   older: string = RECOMMENDED_RELEASE,
   newer: string = NEXT_PATCH,
-): readonly [older: string, newer: string, ...later: string[]] {
-  const [first = older, second, ...later] = releasesOfRun(older, newer);
+): readonly [older: string, newer: string] {
+  const [first = older, second] = releasesOfRun(older, newer);
   if (second === undefined)
     throw new Error('This story changes the release: name the second one with --next.');
-  return [first, second, ...later];
+  return [first, second];
 }

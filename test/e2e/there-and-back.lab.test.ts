@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { lowestDowngradeTarget } from '#compiler/releases/upgrade-path.ts';
 import { describeInLab } from '../lab/describe-in-lab.ts';
+import { releasesOfRun } from '../lab/real-images.ts';
 import { importStarRocks } from '../lab/starrocks-images.ts';
 import { titlesOf } from './cluster.ts';
 import { epilogue } from './epilogue.ts';
@@ -8,7 +9,8 @@ import { inOwnLab, type LabCluster } from './lab-cluster.ts';
 import { storyReleases } from './played-releases.ts';
 import { expectRelease, goesBack } from './release.ts';
 
-const [first, second, ...later] = storyReleases();
+const [first, second] = storyReleases();
+const later = releasesOfRun().slice(2);
 const upgrades = [second, ...later];
 const [older = first, newest = second] = [first, ...upgrades].slice(-2);
 
