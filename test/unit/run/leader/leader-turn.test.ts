@@ -42,12 +42,15 @@ class Warehouse {
   #delayed: DelayedWrites = [];
   #nowMs = -10 * MINUTE;
   #leaderEndedAtMs = Number.POSITIVE_INFINITY;
+  #exitsAtMs = Number.POSITIVE_INFINITY;
   #postponedExit: PromiseWithResolvers<void> | null = null;
   readonly broken = new Set<string>();
   readonly waitedMs: Record<string, number> = {};
   readonly operations: string[] = [];
   refusesTransfer = false;
   hasOldProxies = false;
+  /** The time that a graceful exit has left once its last client is gone. */
+  exitsInMs = 45 * SECOND;
 
   constructor(writers: readonly Writer[]) {
     this.#states = writers.map(writer => ({ ...writer, beganAtMs: null as number | null }));
@@ -64,6 +67,8 @@ class Warehouse {
   /** Lets the writers catch up with the clock. Returns the time since the end of the old leader. */
   advance(): number {
     for (; this.#nowMs < this.elapsedMs; this.#nowMs += 100) {
+      if (this.#nowMs >= this.#exitsAtMs)
+        this.#leaderEndedAtMs = Math.min(this.#leaderEndedAtMs, this.#nowMs);
       const sinceEndMs = this.#nowMs - this.#leaderEndedAtMs;
       for (const state of this.#states) {
         if (this.#nowMs - (state.beganAtMs ?? this.#nowMs) >= state.lastsMs) state.beganAtMs = null;
@@ -153,7 +158,8 @@ class Warehouse {
           awaitLastClient: async signal => {
             await Promise.resolve();
             if (!signal.aborted) clock.pass(15 * SECOND);
-            return 45 * SECOND;
+            this.#exitsAtMs = this.elapsedMs + this.exitsInMs;
+            return this.exitsInMs;
           },
           release: () => {
             this.#endLeader();
@@ -175,6 +181,7 @@ interface Circumstances {
   readonly refusesTransfer?: boolean;
   /** They have the files of 0.12.0, and delay nothing. */
   readonly hasOldProxies?: boolean;
+  readonly exitsInMs?: number;
 }
 
 /** Restarts the leader as the deploy loop does. */
@@ -188,6 +195,7 @@ function restartLeader(
     deadFollower,
     refusesTransfer = false,
     hasOldProxies = false,
+    exitsInMs = 45 * SECOND,
   }: Circumstances = {},
 ) {
   const desired = { ...cluster(hosts, { version }), allow_outage: hosts.length < 3 };
@@ -203,7 +211,11 @@ function restartLeader(
 
   const clock = new Clock();
   return clock.rule(async () => {
-    const warehouse = Object.assign(new Warehouse(writers), { refusesTransfer, hasOldProxies });
+    const warehouse = Object.assign(new Warehouse(writers), {
+      refusesTransfer,
+      hasOldProxies,
+      exitsInMs,
+    });
     const { signal } = new AbortController();
     const leaderTurn = new LeaderTurn(
       {
@@ -308,6 +320,31 @@ describe('a change of the leader behind proxies', () => {
       broken: ['first', 'second'],
       notes: [expect.stringContaining('the load first in shop, the load second in shop')],
     });
+  });
+
+  it.each([
+    { version: '3.5.21', beginsAtMs: -500 },
+    { version: '4.1.10', beginsAtMs: 10 * SECOND },
+    { version: '4.1.10', beginsAtMs: 10 * SECOND, exitsInMs: 10 * SECOND },
+    { version: '4.2.2', beginsAtMs: -500 },
+  ])('waits for the INSERTs after it has given up a load: %o', async ({ beginsAtMs, ...more }) => {
+    const direct: Writer = { table: 'direct', lastsMs: 5 * MINUTE, beginsAtMs, kind: 'direct' };
+    // At every moment, one of them has more than a second to go.
+    const inserts = [0, 1200].map(
+      (at): Writer => ({ table: `t${at}`, lastsMs: 2400, beginsAtMs: at, kind: 'INSERT' }),
+    );
+    expect(await restartLeader([direct, ...inserts], more)).toMatchObject({
+      code: null,
+      broken: ['direct'],
+      notes: [expect.stringMatching(/must retry: the load direct in shop\.$/)],
+    });
+  });
+
+  it('does not name a load that has ended during the wait for the INSERTs', async () => {
+    const slow: Writer = { table: 'slow', lastsMs: 37 * SECOND, beginsAtMs: 10 * SECOND };
+    const insert: Writer = { ...slow, table: 'rows', beginsAtMs: 44 * SECOND, kind: 'INSERT' };
+    const result = await restartLeader([slow, { ...insert, lastsMs: 5 * SECOND }]);
+    expect(result).toMatchObject(UNHARMED);
   });
 
   it('keeps clients waiting for only half a minute for a long INSERT that has just begun, and names it', async () => {

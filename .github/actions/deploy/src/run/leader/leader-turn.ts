@@ -49,7 +49,13 @@ interface Change {
 
 /** The longest time for which delayed clients wait for the writes that still run. */
 const DRAIN_MS = 30_000;
-/** The longest time for which they wait for the next leader. An election takes two or three seconds. */
+/** Statements get this much more, if Stream Loads have used that time up. */
+const STATEMENTS_MS = 10_000;
+/** Stream Loads get at most this share of the time until a leader exits in any case. */
+const SHARE_OF_LOADS = 2 / 3;
+/** The leader must still show the BEs' heartbeats after the wait for the writes. */
+const LAST_READ_MS = 2000;
+/** The longest time for which delayed clients wait for the next leader. An election takes two or three seconds. */
 const ELECTION_MS = 30_000;
 /** A write that has just passed a proxy has its transaction after this time, and a new leader has sent its first heartbeats. */
 const SETTLE_MS = 500;
@@ -192,10 +198,11 @@ export class LeaderTurn {
     const running = new RunningOperation(work, signal);
     try {
       if (exit !== null) void running.start();
-      const timeLeftMs = (await exit?.awaitLastClient(running.endedOrCancelled)) ?? DRAIN_MS;
+      const timeLeftMs =
+        (await exit?.awaitLastClient(running.endedOrCancelled)) ?? Number.POSITIVE_INFINITY;
 
       const drainBeganAtMs = performance.now();
-      await this.#delayAndDrain(change, Math.min(timeLeftMs, DRAIN_MS), running.endedOrCancelled);
+      await this.#delayAndDrain(change, timeLeftMs - LAST_READ_MS, running.endedOrCancelled);
       const heartbeats = await cluster.heartbeats(change.via);
       if (exit === null) await this.#confirm(change, operation, performance.now() - drainBeganAtMs);
 
@@ -235,30 +242,35 @@ export class LeaderTurn {
   /** Stream Loads come first: an open transaction needs further requests to end, and statements need not wait for that. */
   async #delayAndDrain(
     { proxies, via }: Change,
-    limitMs: number,
+    timeLeftMs: number,
     signal: AbortSignal,
   ): Promise<void> {
     const { cluster, delay } = this.#options;
-    const deadlineMs = performance.now() + limitMs;
-    const mayWait = () => performance.now() < deadlineMs && !signal.aborted;
+    const beganAtMs = performance.now();
+    const elapsedMs = () => performance.now() - beganAtMs;
+    let limitMs = Math.min(DRAIN_MS, SHARE_OF_LOADS * timeLeftMs);
+    const mayWait = () => elapsedMs() < limitMs && !signal.aborted;
+    let givenUp: readonly OpenTransaction[] = [];
 
     // The run has waited for older loads before, and has named those that it gave up.
     const isAwaited = (write: OpenTransaction): boolean =>
       isAwaitedByClient(write) && !write.is_prepared && write.age_seconds * 1000 < DRAIN_MS;
     const awaitRunning = async (isChosen: (write: OpenTransaction) => boolean): Promise<number> => {
       await sleep(SETTLE_MS);
-      const writes = ((await cluster.unfinishedTransactions(via, null)) ?? []).filter(isAwaited);
-      let pending = writes.filter(isChosen);
+      const writes = await cluster.unfinishedTransactions(via, null);
+      givenUp = stillOpen(givenUp, writes);
+      let pending = (writes ?? []).filter(isAwaited).filter(isChosen);
       const count = pending.length;
 
       while (pending.length > 0 && mayWait()) {
         await sleep(POLL_MS);
-        const now = (await cluster.unfinishedTransactions(via, databasesOf(pending))) ?? pending;
-        pending = pending.filter(({ id }) =>
-          now.some(write => write.id === id && !write.is_prepared),
+        const now = await cluster.unfinishedTransactions(
+          via,
+          databasesOf([...givenUp, ...pending]),
         );
+        [givenUp, pending] = [stillOpen(givenUp, now), stillOpen(pending, now)];
       }
-      for (const write of signal.aborted ? [] : pending) this.#brokenWrites.set(write.id, write);
+      if (!signal.aborted) givenUp = [...givenUp, ...pending];
       return count;
     };
 
@@ -268,8 +280,11 @@ export class LeaderTurn {
 
     if (this.#options.signal.aborted) return;
     await delay.set(proxies, 'writes');
+    limitMs = Math.min(timeLeftMs, Math.max(DRAIN_MS, elapsedMs() + STATEMENTS_MS));
     for (let look = 1; look <= MOST_LOOKS; look += 1)
       if ((await awaitRunning(() => true)) === 0 || !mayWait()) break;
+
+    for (const write of givenUp) this.#brokenWrites.set(write.id, write);
   }
 
   /** Waits until the FEs forward their statements to the next leader, and the BEs have heard of it. */
@@ -304,6 +319,13 @@ export class LeaderTurn {
     });
   }
 }
+
+/** Returns those of `writes` that are neither over nor prepared; all of them if the leader has not answered. */
+const stillOpen = (
+  writes: readonly OpenTransaction[],
+  unfinished: readonly OpenTransaction[] | null,
+): readonly OpenTransaction[] =>
+  writes.filter(({ id }) => (unfinished ?? writes).some(one => one.id === id && !one.is_prepared));
 
 const isTransfer = (operation: Operation): boolean =>
   operation.kind === 'sql' && operation.statement.kind === 'transferLeader';
