@@ -325,7 +325,7 @@ describe('a change of the leader behind proxies', () => {
   it.each([
     { version: '3.5.21', beginsAtMs: -500 },
     { version: '4.1.10', beginsAtMs: 10 * SECOND },
-    { version: '4.1.10', beginsAtMs: 10 * SECOND, exitsInMs: 10 * SECOND },
+    { version: '4.1.10', beginsAtMs: 10 * SECOND, exitsInMs: 18 * SECOND },
     { version: '4.2.2', beginsAtMs: -500 },
   ])('waits for the INSERTs after it has given up a load: %o', async ({ beginsAtMs, ...more }) => {
     const direct: Writer = { table: 'direct', lastsMs: 5 * MINUTE, beginsAtMs, kind: 'direct' };
@@ -342,8 +342,8 @@ describe('a change of the leader behind proxies', () => {
 
   it('does not name a load that has ended during the wait for the INSERTs', async () => {
     const slow: Writer = { table: 'slow', lastsMs: 37 * SECOND, beginsAtMs: 10 * SECOND };
-    const insert: Writer = { ...slow, table: 'rows', beginsAtMs: 44 * SECOND, kind: 'INSERT' };
-    const result = await restartLeader([slow, { ...insert, lastsMs: 5 * SECOND }]);
+    const insert: Writer = { ...slow, table: 'rows', beginsAtMs: 42 * SECOND, kind: 'INSERT' };
+    const result = await restartLeader([slow, { ...insert, lastsMs: 7 * SECOND }]);
     expect(result).toMatchObject(UNHARMED);
   });
 

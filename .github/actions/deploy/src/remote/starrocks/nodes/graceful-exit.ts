@@ -31,8 +31,8 @@ export interface PostponedExit {
 
 const PING_MS = 200;
 const POLL_MS = 500;
-/** An FE whose clients do not leave keeps this much of its time for the writes that still run. */
-const RESERVE_MS = 10_000;
+/** An FE whose clients do not leave keeps this much of its time for the loads that still run, and then for the statements. */
+const RESERVE_MS = 18_000;
 const CONNECTIONS = 'starrocks_fe_connection_total';
 const HEALTH_BYTES = 64 * 1024;
 
