@@ -91,7 +91,7 @@ async function exitCode(host: LabHost, service: string, seconds = 120): Promise<
 
 /** Returns the last line of a node's logs that matches, from the match on. */
 async function logged(host: LabHost, kind: 'fe' | 'be', pattern: RegExp): Promise<string> {
-  const { stdout } = await host.run(`docker logs --tail 2000 starrocks-${kind} 2>&1`);
+  const { stdout } = await host.run(`docker logs starrocks-${kind} 2>&1`);
   return stdout.match(new RegExp(pattern, 'g'))?.at(-1)?.trim() ?? 'no such line';
 }
 

@@ -125,3 +125,9 @@ export const showsNoOpPublish = (release: string): boolean => isAtLeast(release,
 
 /** From 4.0 on, the row of a partition's index has the number of its tablets (IndicesProcDir.java). */
 export const countsTabletsOfIndex = (release: string): boolean => isAtLeast(release, '4.0.0');
+
+/** From 4.2 on, the row of a partition has the times of its last write and its last read (PartitionsProcDir.java). */
+export const showsUseOfPartitions = (release: string): boolean => isAtLeast(release, '4.2.0');
+
+/** Before 4.2.1, a new cluster has `enable_adaptive_sink_dop` on, although its default is off (SessionVariable.java). */
+export const adaptsSinksByDefault = (release: string): boolean => isAtLeast(release, '4.2.1');

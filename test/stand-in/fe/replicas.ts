@@ -1,3 +1,5 @@
+import { RECOMMENDED_RELEASE } from '#compiler/releases/release-table.ts';
+import { showsUseOfPartitions } from '../releases.ts';
 import type { Backend, ClusterState } from './cluster-state.ts';
 import type { Table } from './rows.ts';
 import { SqlError } from './sql-error.ts';
@@ -130,7 +132,11 @@ const BUILT_IN = [
 ] as const;
 
 /** Rows of SHOW PROC '/dbs' and below; null for a path that it does not know. */
-export function databaseFolder(state: ClusterState, path: string): Table | null {
+export function databaseFolder(
+  state: ClusterState,
+  path: string,
+  release: string = RECOMMENDED_RELEASE,
+): Table | null {
   const names = databasesOf(state);
   const tables = definedTables(state);
   const [, databaseId, tableId, end] =
@@ -142,10 +148,17 @@ export function databaseFolder(state: ClusterState, path: string): Table | null 
   if (end === undefined) return tableRows(state, database);
   const table = tables.find((one, at) => tableIdOf(state, one, at) === Number(tableId));
   if (table === undefined) return null;
-  if (end === '/temp_partitions') return { ...partitionRows(table), rows: [] };
-  return end === '/partitions'
-    ? partitionRows(table, tabletsOf(state, table)[0]?.version, dataSizeOf(state, table))
-    : indexRows(state, table, Number(tableId));
+  if (end === '/index_schema') return indexRows(state, table, Number(tableId));
+
+  const { columns, rows } =
+    end === '/partitions'
+      ? partitionRows(table, tabletsOf(state, table)[0]?.version, dataSizeOf(state, table))
+      : { ...partitionRows(table), rows: [] };
+  const times = showsUseOfPartitions(release) ? ['LastUpdateTime', 'LastAccessTime'] : [];
+  return {
+    columns: [...columns, ...times],
+    rows: rows.map(row => [...row, ...times.map(() => 'NULL')]),
+  };
 }
 
 /** Rows of SHOW PROC '/statistic'; the last one is the total (StatisticProcDir.java). */

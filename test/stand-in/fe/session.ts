@@ -481,7 +481,7 @@ function proc({ fe, time_zone }: Pick<Session, 'fe' | 'time_zone'>, path: string
   const backend = /^backends\/(.+)$/.exec(name)?.[1];
   if (backend !== undefined) return diskRows(state, backend, processOf(fe));
   const folder =
-    databaseFolder(state, name) ??
+    databaseFolder(state, name, fe.release) ??
     tabletFolder(state, name, fe.release, zoneOfRows(fe.release, time_zone));
   if (folder !== null) return folder;
   if (name === 'tasks') return taskRows(state);

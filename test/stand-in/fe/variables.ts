@@ -1,5 +1,5 @@
 import { normalizeSqlMode } from '#compiler/releases/variable-kinds.ts';
-import { blamesTypeOfVariable } from '../releases.ts';
+import { adaptsSinksByDefault, blamesTypeOfVariable } from '../releases.ts';
 import {
   asks,
   type CatalogRule,
@@ -29,10 +29,10 @@ const NEW: Readonly<Record<string, string>> = {
 };
 
 /** Where Default_value says something else. */
-const DEFAULTS: Readonly<Record<string, string>> = {
-  enable_adaptive_sink_dop: 'false',
+const otherDefaults = (release: string): Readonly<Record<string, string>> => ({
+  enable_adaptive_sink_dop: String(adaptsSinksByDefault(release)),
   sql_mode: '32',
-};
+});
 
 /** SHOW VARIABLES has these only in a session with enable_show_all_variables. */
 const HIDDEN = ['exec_mem_limit', 'follower_query_forward_mode'];
@@ -45,15 +45,15 @@ const shownTo = (
     ([name]) => !HIDDEN.includes(name) || variables['enable_show_all_variables'] === 'true',
   );
 
-function defaultOf(name: string): string {
+function defaultOf(name: string, release: string): string {
   const inNew = NEW[name];
   if (inNew === undefined) throw analyzing(`Unknown system variable '${name}'`);
-  return name === 'sql_mode' ? inNew : (DEFAULTS[name] ?? inNew);
+  return name === 'sql_mode' ? inNew : (otherDefaults(release)[name] ?? inNew);
 }
 
 /** Returns a value as StarRocks shows it afterwards (SetStmtAnalyzer.java, VariableMgr.java). Throws SqlError. */
 function asStored(name: string, value: string, release: string): string {
-  if (/^(true|false)$/.test(defaultOf(name))) {
+  if (/^(true|false)$/.test(defaultOf(name, release))) {
     if (/^(on|true|1|off|false|0)$/i.test(value)) return String(/^(on|true|1)$/i.test(value));
     throw blamesTypeOfVariable(release)
       ? new SqlError(`Incorrect argument type to variable '${name}'`, 1232, '42000')
@@ -94,13 +94,13 @@ export const VARIABLE_RULES: readonly CatalogRule[] = [
   ],
   [
     'SHOW VERBOSE VARIABLES',
-    () =>
+    (_words, release) =>
       asks(onSystem(), (_, by) =>
         table(
           'Variable_name Value Default_value Is_changed',
           shownTo(by, NEW).map(([name, inNew]) => {
             const value = by.variables?.[name] ?? inNew;
-            const byDefault = DEFAULTS[name] ?? NEW[name] ?? '';
+            const byDefault = otherDefaults(release)[name] ?? NEW[name] ?? '';
             return [
               name,
               value,
@@ -115,7 +115,9 @@ export const VARIABLE_RULES: readonly CatalogRule[] = [
     `SET GLOBAL (${NAME}) ?= ?(${TEXT}|\\w+)`,
     ([name, value], release) =>
       changes(onSystem('OPERATE'), state => {
-        const written = /^default$/i.test(value ?? '') ? defaultOf(plain(name)) : plain(value);
+        const written = /^default$/i.test(value ?? '')
+          ? defaultOf(plain(name), release)
+          : plain(value);
         const stored = asStored(plain(name), written, release);
         return { ...state, variables: { ...state.variables, [plain(name)]: stored } };
       }),
