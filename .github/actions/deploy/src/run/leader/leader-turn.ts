@@ -259,7 +259,7 @@ export class LeaderTurn {
       await sleep(SETTLE_MS);
       const writes = await cluster.unfinishedTransactions(via, null);
       givenUp = stillOpen(givenUp, writes);
-      let pending = (writes ?? []).filter(isAwaited).filter(isChosen);
+      let pending: readonly OpenTransaction[] = (writes ?? []).filter(isAwaited).filter(isChosen);
       const count = pending.length;
 
       while (pending.length > 0 && mayWait()) {
